@@ -31,15 +31,18 @@ const ON_DEMAND = [
   '@phala/dcap-qvl',
   '@tufjs/models',
   'ajv',
+  'chardet',
   'croner',
   'esbuild-wasm',
   'fflate',
+  'file-type',
   'graphql',
   'graphql-http',
   'graphql-ws',
   'htmlparser2',
   'hyparquet',
   'hyparquet-writer',
+  'mime',
   'mqtt',
   'quickjs-wasi',
   're2js',
@@ -160,12 +163,6 @@ const sources = (outdir, times, runnerFiles, rewrite) => ({
       // A script cannot import by itself.
       return { loader, contents: text.replace(UNBUNDLED_IMPORT, 'importUnbundled') }
     })
-    // This test double of libp2p would bring another copy of cborg.
-    build.onLoad({ filter: /utils.dist.src.mock-muxer\.js$/ }, () => ({ contents: 'export let mockMuxer' }))
-    // Zod's messages in other languages, which every command would load.
-    build.onResolve({ filter: /^\.\.\/locales\/index\.js$/ }, ({ resolveDir }) => ({
-      path: join(resolveDir, '../locales/en.js'),
-    }))
     build.onResolve({ filter: /^\.\/binding$/ }, ({ resolveDir }) =>
       basename(resolveDir) === 'classic-level' ? { path: LEVEL_BINDING, external: true } : undefined,
     )

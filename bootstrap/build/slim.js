@@ -12,9 +12,10 @@ const NEVER_LOADED = ['@helia/http', '@helia/libp2p']
 const UNREAD = /\.(map|md|markdown|wat|cc|h)$|(?<!\.d)\.[cm]?ts$|^dist\/(index|mqtt)\.min\.js$/
 /** A library's own tests, benchmarks and examples. */
 const UNREAD_FOLDERS = /^(test|benchmark|example)s?\//
-/** Builds for other runtimes. */
+/** Builds for other runtimes, and tables that Kairos never loads. */
 const UNREAD_IN = {
   '@cedar-policy/cedar-wasm': /^(esm|web)\//,
+  '@exodus/bytes': /^fallback\/multi-byte/,
   graphql: /^__dev__\//,
 }
 /** npm needs the manifest of every library, and the licences go wherever a library goes. */

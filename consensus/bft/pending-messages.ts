@@ -1,4 +1,5 @@
 import { keyOf } from '../../protocols/shared/key-of.ts'
+import { BoundedMap } from '../../protocols/shared/bounded.ts'
 import { equalBytes } from '../light/bytes.ts'
 import type { BftMessage } from '../../wasm/bft/types.ts'
 import type { ProposedBlock } from './ports.ts'
@@ -24,7 +25,7 @@ export interface PendingMessage {
  */
 export class PendingMessages {
   readonly #senders = new Map<string, PendingMessage[]>()
-  readonly #blocks = new Map<string, { readonly round: number; readonly block: ProposedBlock }>()
+  readonly #blocks = new BoundedMap<string, { readonly round: number; readonly block: ProposedBlock }>(MAX_BLOCKS)
   readonly #present = new Set<string>()
   #count = 0
 
@@ -57,8 +58,6 @@ export class PendingMessages {
 
   addBlock(round: number, block: ProposedBlock): void {
     const key = keyOf(block.value)
-    if (!this.#blocks.has(key) && this.#blocks.size >= MAX_BLOCKS)
-      this.#blocks.delete(this.#blocks.keys().next().value!)
     this.#blocks.set(key, { round, block })
   }
 

@@ -1,6 +1,7 @@
 import { concat } from 'uint8arrays/concat'
 import { HEIGHTS_AHEAD } from '../shared/heights-ahead.ts'
 import { ignore, reject, type Verdict } from '../shared/verdict.ts'
+import { BoundedMap } from '../shared/bounded.ts'
 import type { BftPart } from './codec.ts'
 import { MAX_ASSEMBLIES, MAX_COMPLETED } from './constants.ts'
 import { keyOf } from '../shared/key-of.ts'
@@ -16,7 +17,7 @@ interface UnderWay {
 export class Assembly {
   readonly #peers = new Map<string, Map<string, UnderWay>>()
   /** The height of each completed block, by its value. */
-  readonly #completed = new Map<string, number>()
+  readonly #completed = new BoundedMap<string, number>(MAX_COMPLETED)
 
   /**
    * @param height - the running height; parts of it and of the next few heights are accepted
@@ -39,7 +40,6 @@ export class Assembly {
   /** Notes that a block has arrived, so that its parts are not assembled again. */
   completed(height: number, value: Uint8Array): void {
     this.#completed.set(keyOf(value), height)
-    if (this.#completed.size > MAX_COMPLETED) this.#completed.delete(this.#completed.keys().next().value!)
     for (const peer of this.#peers.keys()) this.#drop(peer, keyOf(value))
   }
 
@@ -65,10 +65,9 @@ export class Assembly {
 
   #blockOf(peer: string, key: string, { height, total }: BftPart): UnderWay {
     let blocks = this.#peers.get(peer)
-    if (blocks === undefined) this.#peers.set(peer, (blocks = new Map()))
+    if (blocks === undefined) this.#peers.set(peer, (blocks = new BoundedMap(MAX_ASSEMBLIES)))
     let block = blocks.get(key)
     if (block === undefined) {
-      if (blocks.size >= MAX_ASSEMBLIES) blocks.delete(blocks.keys().next().value!)
       block = { height, total, parts: Array.from({ length: total }, () => undefined), missing: total }
       blocks.set(key, block)
     }

@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import { BoundedMap } from '../shared/bounded.ts'
 import { MAX_SEARCHES, SEARCH_WIDTH } from './constants.ts'
 import { keyOf } from '../shared/key-of.ts'
 import { shuffled } from '../shared/shuffled.ts'
@@ -10,7 +11,7 @@ import { shuffled } from '../shared/shuffled.ts'
 export class BlockSearch {
   readonly #validators: () => readonly PeerId[]
   /** The validators that were not asked yet, by the block's value. */
-  readonly #left = new Map<string, PeerId[]>()
+  readonly #left = new BoundedMap<string, PeerId[]>(MAX_SEARCHES)
 
   constructor(validators: () => readonly PeerId[]) {
     this.#validators = validators
@@ -20,9 +21,7 @@ export class BlockSearch {
     const key = keyOf(value)
     const known = this.#left.get(key) ?? []
     const left = known.length === 0 ? shuffled(this.#validators()) : known
-    this.#left.delete(key)
-    this.#left.set(key, left)
-    if (this.#left.size > MAX_SEARCHES) this.#left.delete(this.#left.keys().next().value!)
+    this.#left.renew(key, left)
     return left.splice(0, SEARCH_WIDTH)
   }
 

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { BoundedMap } from '../shared/bounded.ts'
 import { MAX_ASKED_DIGESTS } from './constants.ts'
 import { keyOf } from '../shared/key-of.ts'
 
@@ -9,11 +10,8 @@ export class ReportWants {
 
   asked(peer: string, epoch: number, digests: readonly Uint8Array[]): void {
     let digestsOf = this.#asked.get(peer)
-    if (digestsOf === undefined) this.#asked.set(peer, (digestsOf = new Map()))
-    for (const digest of digests) {
-      digestsOf.set(keyOf(digest), epoch)
-      if (digestsOf.size > MAX_ASKED_DIGESTS) digestsOf.delete(digestsOf.keys().next().value!)
-    }
+    if (digestsOf === undefined) this.#asked.set(peer, (digestsOf = new BoundedMap(MAX_ASKED_DIGESTS)))
+    for (const digest of digests) digestsOf.set(keyOf(digest), epoch)
   }
 
   /** @returns the epoch for which the peer was asked for this report, undefined when it was not; once each */

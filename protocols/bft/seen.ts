@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
 import type { Verdict } from '../shared/verdict.ts'
+import { BoundedMap } from '../shared/bounded.ts'
 import { MAX_SEEN } from './constants.ts'
 
 /** Remembers final verdicts, so that each command and attestation is checked and relayed only once. */
 export class VerdictCache {
-  readonly #verdicts = new Map<string, Verdict>()
+  readonly #verdicts = new BoundedMap<string, Verdict>(MAX_SEEN)
 
   static key(kind: string, bytes: Uint8Array): string {
     return `${kind} ${createHash('sha256').update(bytes).digest('base64')}`
@@ -18,6 +19,5 @@ export class VerdictCache {
   add(key: string, verdict: Verdict): void {
     if (verdict.kind === 'ignore') return
     this.#verdicts.set(key, verdict)
-    if (this.#verdicts.size > MAX_SEEN) this.#verdicts.delete(this.#verdicts.keys().next().value!)
   }
 }

@@ -4,6 +4,7 @@ import type { listPeers } from '../../../node/mesh/network/routes.ts'
 import type { Alert, listAlerts } from '../../../node/ops/alerts/routes.ts'
 import type { Route } from '../../../node/base/http/route.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
+import { LineSplitter } from '../../../node/base/text/lines.ts'
 import type { Kairos } from './kairos.ts'
 import type { Notices } from './notices.ts'
 import { isOnline, type Folder } from './status.ts'
@@ -114,11 +115,9 @@ export class Watcher {
     const { signal } = this.#stop
     for (let cursor = 0; !signal.aborted; await rest(LOOK_EVERY_MS, signal)) {
       try {
-        const decoder = new TextDecoder()
-        let partial = ''
+        const splitter = new LineSplitter()
         for await (const bytes of this.#init.kairos.client(signal).bytes(EVENTS, { cursor })) {
-          const lines = (partial + decoder.decode(bytes, { stream: true })).split('\n')
-          partial = lines.pop()!
+          const lines = splitter.take(bytes).map(String)
           for (const line of lines.filter((one) => one.startsWith('data: '))) {
             const event = JSON.parse(line.slice('data: '.length))
             cursor = event.cursor ?? cursor

@@ -1,4 +1,5 @@
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import { equalBytes } from '../../light/bytes.ts'
 import type { Checkpoint } from '../../light/text.ts'
 import type { EpochPorts } from '../check-block.ts'
@@ -106,7 +107,7 @@ export class Recoverer {
   /** Why the last step did not complete the recovery. */
   obstacles: readonly Obstacle[] = []
   readonly #ports: RecovererPorts
-  readonly #heard = new Map<string, PeerStatus>()
+  readonly #heard = new BoundedMap<string, PeerStatus>(MAX_HEARD)
   #memory: RecoveryMemory
   #signed: { readonly statement: Statement; readonly signature: Uint8Array } | undefined
   /** The height of the log before the signature that is being written now. */
@@ -179,7 +180,6 @@ export class Recoverer {
     this.#heard.delete(id)
     if (standing.request === null && standing.pledge === null && standing.followed.length === 0) return
     this.#heard.set(id, { peer, standing, at: this.#ports.elapsed(), straying })
-    if (this.#heard.size > MAX_HEARD) this.#heard.delete(this.#heard.keys().next().value!)
   }
 
   /** Records the operator's request, or its withdrawal. It is durable when this resolves. */

@@ -1,4 +1,5 @@
 import { sha256 } from '../../../protocols/shared/sha256.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import { hex } from '../cid.ts'
 import { isBetter } from './summary-pool.ts'
 import type { SignedSummary, SiteReport } from './summary.ts'
@@ -8,7 +9,7 @@ const KEPT = 16
 
 type Envelopes = readonly Uint8Array[]
 /** The envelopes of each summary's reports by their Merkle root in hex, the oldest first. */
-type ByRoot = Map<string, Envelopes>
+type ByRoot = BoundedMap<string, Envelopes>
 
 /** Remembers the reports behind every summary that a block may still carry, so that sites can get their proofs. */
 export class BuiltSummaries {
@@ -53,9 +54,5 @@ export class BuiltSummaries {
 }
 
 function keep(byRoot: ByRoot | undefined, root: Uint8Array, envelopes: Envelopes): ByRoot {
-  const kept: ByRoot = byRoot ?? new Map()
-  kept.delete(hex(root))
-  kept.set(hex(root), envelopes)
-  if (kept.size > KEPT) kept.delete(kept.keys().next().value!)
-  return kept
+  return (byRoot ?? new BoundedMap<string, Envelopes>(KEPT)).renew(hex(root), envelopes)
 }

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { LineSplitter } from '../../base/text/lines.ts'
 import { MAX_MESSAGE_BYTES } from './limits.ts'
-import { LineReader } from './line-reader.ts'
 import { Link, type Receiver } from './link.ts'
 import { errorText } from './rpc-messages.ts'
 
@@ -29,16 +29,20 @@ export function serveLines(socket: Socket, open: (link: Link) => Receiver): void
       socket.destroySoon()
     },
   })
-  const reader = new LineReader(MAX_MESSAGE_BYTES)
-  const onLine = (line: string): void => {
-    if (!link.isClosed && line.trim() !== '') receiver.receive(line)
+  const splitter = new LineSplitter(MAX_MESSAGE_BYTES)
+  const onLine = (bytes: Buffer): void => {
+    if (link.isClosed) return
+    if (bytes.length > MAX_MESSAGE_BYTES)
+      return link.close(new CodedError('E_BODY_TOO_LARGE', `a message is over the limit of ${MAX_MESSAGE_BYTES} bytes`))
+    const line = bytes.toString()
+    if (line.trim() !== '') receiver.receive(line)
   }
   socket.on('data', (chunk: Buffer) => {
-    if (link.isClosed || reader.push(chunk, onLine)) return
-    link.close(new CodedError('E_BODY_TOO_LARGE', `a message is over the limit of ${MAX_MESSAGE_BYTES} bytes`))
+    for (const line of splitter.take(chunk)) onLine(line)
+    if (splitter.heldBytes > MAX_MESSAGE_BYTES) onLine(splitter.end())
   })
   socket.once('end', () => {
-    onLine(reader.takeRest())
+    onLine(splitter.end())
     // A client in a pipeline stops sending but still reads. An empty write fails only if the client has gone altogether.
     if (socket.writable) socket.write('')
     receiver.finish(new CodedError('E_CLIENT_GONE', 'the client has closed its side of the connection'))

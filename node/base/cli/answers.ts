@@ -2,8 +2,10 @@ import { on } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import { hintOf } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
 import type { ErrorBody } from '../host/errors.ts'
 import { FrameReader, FRAMES_HEADER } from '../http/frames.ts'
+import { LineSplitter } from '../text/lines.ts'
 
 /** @throws {CodedError} E_NOT_A_NODE, E_NODE_UNREACHABLE */
 export async function documentOf<T>(response: IncomingMessage): Promise<T> {
@@ -62,19 +64,15 @@ async function* piecesOf(response: IncomingMessage): AsyncIterable<Uint8Array> {
 
 /** @throws {CodedError} as `bytesOf`; and the error that a stream may end with, a line with `error` as its only key */
 export async function* rowsOf<T>(response: IncomingMessage): AsyncIterable<T> {
-  const decoder = new TextDecoder()
-  let rest = ''
+  const splitter = new LineSplitter()
   for await (const piece of bytesOf(response)) {
-    const lines = decoder.decode(piece, { stream: true }).split('\n')
-    lines[0] = rest + lines[0]
-    rest = lines.pop()!
-    for (const line of lines) {
-      const row = parsed<T | ErrorBody>(line)
+    for (const line of splitter.take(piece)) {
+      const row = parsed<T | ErrorBody>(line.toString())
       if (isLastError(row)) throw reviveError(row)
       yield row
     }
   }
-  if (rest !== '') throw cutShort(undefined)
+  if (splitter.heldBytes > 0) throw cutShort(undefined)
 }
 
 const CHECK_API = 'check --api: another program may be listening there'
@@ -88,9 +86,7 @@ function parsed<T>(text: string): T {
 }
 
 async function textOf(response: IncomingMessage): Promise<string> {
-  const pieces: Uint8Array[] = []
-  for await (const piece of bytesOf(response)) pieces.push(piece)
-  return Buffer.concat(pieces).toString()
+  return (await readUpTo(bytesOf(response))).toString()
 }
 
 /** @returns the error that a document of the API tells of */

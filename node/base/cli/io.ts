@@ -1,5 +1,6 @@
 import type { Readable, Writable } from 'node:stream'
 import { once } from 'node:events'
+import { styleText } from 'node:util'
 import { formatCommand, type Advice } from '../../../protocols/shared/advice.ts'
 import { printable, shellWord } from './text.ts'
 import { Waits } from './waits.ts'
@@ -108,6 +109,10 @@ export function widthOf({ stdout, isLong }: Pick<Io, 'stdout' | 'isLong'>): numb
 export function colours(io: Pick<Io, 'env'>, stream: { isTTY?: boolean }): boolean {
   const { NO_COLOR, TERM } = io.env
   return stream.isTTY === true && (NO_COLOR === undefined || NO_COLOR === '') && TERM !== 'dumb'
+}
+
+export function styled(isColoured: boolean, style: 'red' | 'green' | 'bold' | 'dim', text: string): string {
+  return isColoured ? styleText(style, text, { validateStream: false }) : text
 }
 
 /** Advice that names these is for no node, or for somebody else's: who invites, founds, proves or is a copy. */

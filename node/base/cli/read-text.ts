@@ -1,4 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
+import { decoderFor, SAVE_AS_UTF8 } from '../text/decode.ts'
 import { readSource } from './input.ts'
 import type { Io } from './io.ts'
 import { humanSize } from './text.ts'
@@ -14,24 +16,19 @@ export async function readBytes(
   maxBytes: number,
   { code = 'E_INVALID_INPUT', hint }: { code?: string; hint?: string } = {},
 ): Promise<Buffer> {
-  const chunks: Uint8Array[] = []
+  const bytes = await readUpTo(readSource(io, path), maxBytes)
+  if (bytes.length <= maxBytes) return bytes
   const limit = humanSize(maxBytes).replace('.0 ', ' ')
-  let length = 0
-  for await (const chunk of readSource(io, path)) {
-    chunks.push(Buffer.from(chunk))
-    length += chunks.at(-1)!.length
-    if (length > maxBytes) throw new CodedError(code, `${nameOf(path)} is larger than the limit of ${limit}`, { hint })
-  }
-  return Buffer.concat(chunks)
+  throw new CodedError(code, `${nameOf(path)} is larger than the limit of ${limit}`, { hint })
 }
 
-/** Like `readBytes`, for UTF-8 text. */
+/** Like `readBytes`, for text. */
 export async function readText(io: Io, path: string, maxBytes: number): Promise<string> {
   const bytes = await readBytes(io, path, maxBytes)
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+    return decoderFor(bytes, true).decode(bytes)
   } catch (cause) {
-    throw new CodedError('E_INVALID_INPUT', `${nameOf(path)} is not UTF-8 text`, { cause })
+    throw new CodedError('E_INVALID_INPUT', `${nameOf(path)} is not UTF-8 text`, { hint: SAVE_AS_UTF8, cause })
   }
 }
 

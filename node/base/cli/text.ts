@@ -1,3 +1,5 @@
+import prettyMs from 'pretty-ms'
+
 // C0 and C1 controls, and the marks that turn the direction of text around.
 // oxlint-disable-next-line no-control-regex
 const UNPRINTABLE = /[\u0000-\u001f\u007f-\u009f\u200e\u200f\u202a-\u202e\u2066-\u2069]/g
@@ -83,17 +85,7 @@ export function humanSize(bytes: number): string {
 /** @returns for example `3d 4h`, `5m 2s`, `0.4s` */
 export function humanDuration(seconds: number): string {
   if (seconds < 10) return `${Math.max(0, seconds).toFixed(1)}s`
-  const parts: [number, string][] = [
-    [Math.floor(seconds / 86_400), 'd'],
-    [Math.floor(seconds / 3600) % 24, 'h'],
-    [Math.floor(seconds / 60) % 60, 'm'],
-    [Math.floor(seconds) % 60, 's'],
-  ]
-  const first = parts.findIndex(([value]) => value > 0)
-  return parts
-    .slice(first, first + 2)
-    .map(([value, unit]) => `${value}${unit}`)
-    .join(' ')
+  return prettyMs(1000 * Math.floor(seconds), { unitCount: 2, hideYear: true })
 }
 
 const MAX_NAMED = 10

@@ -34,20 +34,6 @@ export async function sendRequest(url: URL, { body, headers, ...options }: Outgo
   })
 }
 
-/** Reads a body until it ends or exceeds the limit. A result that is longer than the limit is incomplete. */
-export async function readUpTo(
-  body: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  maxBytes: number,
-): Promise<Buffer> {
-  const chunks: Uint8Array[] = []
-  let length = 0
-  for await (const chunk of body) {
-    chunks.push(chunk)
-    if ((length += chunk.length) > maxBytes) break
-  }
-  return Buffer.concat(chunks)
-}
-
 /** Returns the pause that a server asks for in `Retry-After`, or with the status 429 in `RateLimit`. */
 export function retryAfterMs(
   { statusCode, headers }: Pick<IncomingMessage, 'statusCode' | 'headers'>,

@@ -1,5 +1,6 @@
+import { decoderFor } from '../text/decode.ts'
+
 /** Rules in the syntax of `.gitignore`, for folders and `add`. A phone reads them too, so this file imports nothing of Node. */
-import { encodingOf } from './encoding.ts'
 
 export const IGNORE_FILE = '.kairosignore'
 export const MAX_RULE_COPIES = 16
@@ -41,7 +42,7 @@ export const isRuleCopy = (name: string): boolean => name.startsWith(`${IGNORE_F
 
 /** Decodes the ignore file, or one of its conflict copies. */
 export function rulesIn(bytes: Uint8Array, name: string): string {
-  const text = new TextDecoder(encodingOf(bytes)).decode(bytes)
+  const text = decoderFor(bytes).decode(bytes)
   // PowerShell appends UTF-16 to any file, which leaves zero bytes.
   const bad = text
     .split('\n')

@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
@@ -142,7 +143,7 @@ async function pinQuestion({ node, cell }: Context, question: route.Question, { 
 
 export function collectiveHandlers(context: Context): Handler[] {
   const { cell, supervisor } = context
-  const questions = new Map<string, route.Question>()
+  const questions = new BoundedMap<string, route.Question>(KEPT_QUESTIONS)
   return [
     serve(route.startCollective, async (call) => {
       const { name, count } = call.params
@@ -183,7 +184,6 @@ export function collectiveHandlers(context: Context): Handler[] {
       const question = { method, arg: each ?? arg, by: call.caller.name, time, verdict }
       questions.delete(name)
       if (JSON.stringify(question).length <= KEPT_CHARS) questions.set(name, question)
-      if (questions.size > KEPT_QUESTIONS) questions.delete(questions.keys().next().value!)
       return pin ? { ...verdict, cid: await pinQuestion(context, question, call) } : verdict
     }),
     serve(route.showQuestion, ({ params: { name }, caller }) => {

@@ -24,12 +24,14 @@ function pathOf({ pathname }: URL): string | undefined {
 export class Assets {
   readonly #files = new Map<string, { body: Buffer; type: string; etag: string }>()
 
-  constructor(files: AssetFiles) {
+  static async of(files: AssetFiles): Promise<Assets> {
+    const assets = new Assets()
     for (const [path, file] of Object.entries(files)) {
       const body = 'text' in file ? Buffer.from(file.text) : Buffer.from(file.base64, 'base64')
-      const type = typeByName(path) ?? typeByContent(body.subarray(0, SNIFFED_BYTES))
-      this.#files.set(path.normalize(), { body, type, etag: `"${hash('sha256', body, 'base64url')}"` })
+      const type = typeByName(path) ?? (await typeByContent(body.subarray(0, SNIFFED_BYTES)))
+      assets.#files.set(path.normalize(), { body, type, etag: `"${hash('sha256', body, 'base64url')}"` })
     }
+    return assets
   }
 
   /** @returns undefined if the request names no file */

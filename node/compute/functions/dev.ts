@@ -84,7 +84,7 @@ export async function develop(io: Io, file: string, options: Options): Promise<v
     const assets = options.assets === undefined ? undefined : readAssets(options.assets, watch)
     const program = programOf(randomUUID(), { script, assets, env, secrets, kv, cpuMs, decodes: true })
     await functions.check(NAME, program)
-    loaded = { ...reach, assets: assets && new Assets(assets), program }
+    loaded = { ...reach, assets: assets && (await Assets.of(assets)), program }
   }
   let server: Server | undefined
   const releaseEsbuild = holdEsbuild()

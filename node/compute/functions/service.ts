@@ -1,6 +1,7 @@
 import type { z } from 'zod'
 import { featureMapKeys, isUnconfirmed } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -122,7 +123,7 @@ export async function create(node: NodeContext, config: z.output<typeof section>
 /** Finds the current version in this node's own state, so a request needs no quorum. An open request keeps its version. */
 function createDirectory({ node, tokens, store, versions, fetcher, logs, isEnabled, skillsOf: skills }: Context) {
   const cell = node.cellState!
-  const known = new Map<string, { settings: Settings; loaded: Promise<Loaded> }>()
+  const known = new BoundedMap<string, { settings: Settings; loaded: Promise<Loaded> }>(MAX_LOADED)
   const gate = new Gate(node)
   const findHindrance = (name: string, settings: Settings): string | undefined => {
     const suspension = versions.suspensionOf(settings)
@@ -142,13 +143,12 @@ function createDirectory({ node, tokens, store, versions, fetcher, logs, isEnabl
         return findHindrance(name, settings) ?? (isThere ? undefined : 'the function was removed')
       }
       const reach = { caller, fetcher, obstacle, perform: skills(caller).perform }
-      const loaded = store.get(name, version).then((bundle) => ({
+      const loaded = store.get(name, version).then(async (bundle) => ({
         ...reach,
-        assets: bundle.assets && new Assets(bundle.assets),
+        assets: bundle.assets && (await Assets.of(bundle.assets)),
         program: programOf(version.bundle, bundle),
       }))
       loaded.catch(() => known.delete(name))
-      if (known.size >= MAX_LOADED) known.delete(known.keys().next().value!)
       known.set(name, { settings, loaded })
     }
     const { settings, loaded } = known.get(name)!

@@ -1,6 +1,6 @@
 // What the node and the command share to classify rows.
-import { buffer } from 'node:stream/consumers'
 import type { z } from 'zod'
+import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
 import { MAX_PARAMETERS, widthOf } from './formats.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Model } from '../models/index.ts'
@@ -26,15 +26,12 @@ export async function readClassifier(
       hint: '`model predict` takes the softmax models that `kairos learn` trains',
     })
   const corrupt = () => new CodedError('E_MODEL_CORRUPT', `${name} has no valid ${ABOUT} and ${WEIGHTS}`)
-  async function* bounded(path: string): AsyncIterable<Uint8Array> {
-    let size = 0
-    if (files[path] === undefined) throw corrupt()
-    for await (const chunk of read(path)) {
-      if ((size += chunk.length) > 8 * MAX_PARAMETERS) throw corrupt()
-      yield chunk
-    }
+  async function readFile(path: string): Promise<Buffer> {
+    const bytes = files[path] && (await readUpTo(read(path), 8 * MAX_PARAMETERS))
+    if (bytes === undefined || bytes.length > 8 * MAX_PARAMETERS) throw corrupt()
+    return bytes
   }
-  const [about, bytes] = [await buffer(bounded(ABOUT)), await buffer(bounded(WEIGHTS))]
+  const [about, bytes] = [await readFile(ABOUT), await readFile(WEIGHTS)]
   let inputs: Classifier['inputs']
   try {
     inputs = inputsSchema.parse(JSON.parse(about.toString()))

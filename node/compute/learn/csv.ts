@@ -1,14 +1,9 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { fieldAt } from '../../base/storage/csv.ts'
+import { rowsOf, type Row } from '../../base/text/csv.ts'
+import { textOf } from '../../base/text/decode.ts'
 
 const DELIMITERS = [',', ';', '\t', '|']
 const SAMPLE_ROWS = 30
-const LINE_END = /\r\n|\r|\n/g
-
-export interface Row {
-  line: number
-  cells: string[]
-}
 
 export interface Table {
   header: string[]
@@ -17,39 +12,12 @@ export interface Table {
   rows: Iterable<Row>
 }
 
-/** Decodes UTF-8, UTF-16 with a byte order mark, or else Windows-1252, which is what spreadsheets save. */
-export function decodeText(bytes: Uint8Array): string {
-  if (bytes[0] === 0xff && bytes[1] === 0xfe) return new TextDecoder('utf-16le').decode(bytes)
-  if (bytes[0] === 0xfe && bytes[1] === 0xff) return new TextDecoder('utf-16be').decode(bytes)
-  if (bytes.includes(0))
-    throw new CodedError('E_DATA_MALFORMED', 'the file is not text', { hint: 'save it as CSV in UTF-8' })
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
-  } catch {
-    return new TextDecoder('windows-1252').decode(bytes)
-  }
-}
-
-function* split(text: string, delimiter: string): Generator<Row> {
-  for (let at = 0, line = 1; at < text.length; line++) {
-    const row: Row = { line, cells: [] }
-    do {
-      const field = fieldAt(text, at, `${delimiter}\r\n`)
-      if (field === undefined)
-        throw new CodedError('E_DATA_MALFORMED', `line ${line}: a quotation mark is never closed`)
-      line += field.value.match(LINE_END)?.length ?? 0
-      row.cells.push((field.value + field.stray).trim())
-      at = field.end
-    } while (text[at++] === delimiter)
-    if (text[at - 1] === '\r' && text[at] === '\n') at++
-    if (row.cells.some((cell) => cell !== '' && cell !== '\x1a')) yield row
-  }
-}
+export const decodeText = (bytes: Uint8Array): string => textOf(bytes, 'the data', 'E_DATA_MALFORMED')
 
 function sampleOf(text: string, delimiter: string): Row[] {
   const rows: Row[] = []
   try {
-    for (const row of split(text, delimiter)) if (rows.push(row) === SAMPLE_ROWS) break
+    for (const row of rowsOf(text, delimiter)) if (rows.push(row) === SAMPLE_ROWS) break
   } catch {
     // The fault is reported when the rows are read with the right delimiter.
   }
@@ -74,10 +42,10 @@ export function readTable(text: string): Table {
   const [best] = DELIMITERS.map((one) => layoutOf(text, one)).sort((a, b) => b.score - a.score)
   const { delimiter, header, width } = best!
   if (header === undefined) {
-    Array.from(split(text, delimiter))
+    Array.from(rowsOf(text, delimiter))
     throw new CodedError('E_DATA_MALFORMED', 'the file is empty', { hint: 'its first line must name the columns' })
   }
-  const rows = split(text, delimiter).filter(({ line }) => line > header.line)
+  const rows = rowsOf(text, delimiter).filter(({ line }) => line > header.line)
   return { header: header.cells.slice(0, width), delimiter, rows }
 }
 

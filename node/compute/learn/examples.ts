@@ -1,7 +1,7 @@
 import { widthOf, type Settings } from './formats.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { NUMBER } from '../../base/storage/csv.ts'
-import { Faults, readTable, type Row } from './csv.ts'
+import { NUMBER, type Row } from '../../base/text/csv.ts'
+import { Faults, readTable } from './csv.ts'
 import type { Slices } from './slices.ts'
 import type { Example } from './softmax.ts'
 

@@ -1,5 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
+import { jsonIn } from '../../../protocols/shared/json-in.ts'
 import type { Sandbox } from '../sandbox/index.ts'
 import { UNIT } from './masking.ts'
 
@@ -49,9 +50,5 @@ export async function vectorOfJob(sandbox: Sandbox, job: JobRound, signal: Abort
 }
 
 function parsed(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(Buffer.from(bytes).toString())
-  } catch {
-    return undefined
-  }
+  return jsonIn(Buffer.from(bytes).toString())
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isObject } from '../../../protocols/shared/is-object.ts'
+import { jsonIn } from '../../../protocols/shared/json-in.ts'
 import { isSafePath, MAX_FILES } from './formats/paths.ts'
 
 export const MANIFEST = 'model.json'
@@ -42,10 +43,6 @@ export function parseManifest(bytes: Uint8Array, where: string): Manifest {
 
 /** @returns undefined unless the input is a JSON object */
 export function parseJson(input: Uint8Array | string): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(typeof input === 'string' ? input : new TextDecoder().decode(input))
-    return isObject(value) ? value : undefined
-  } catch {
-    return undefined
-  }
+  const value = jsonIn(typeof input === 'string' ? input : new TextDecoder().decode(input))
+  return isObject(value) ? value : undefined
 }

@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
-import { readUpTo } from '../../base/http/outgoing.ts'
+import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { checkShare } from '../../mesh/shares/index.ts'
 import { humanSize } from '../../base/cli/text.ts'

@@ -1,7 +1,7 @@
 import { Option } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
-import { advise, colours, noteCut, type Io } from '../../base/cli/io.ts'
+import { styled, advise, colours, noteCut, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeFlags } from '../../base/cli/route-verb.ts'
 import { counted, humanSize, list, printable } from '../../base/cli/text.ts'
@@ -14,7 +14,7 @@ type Asked = { offset?: number | undefined; within?: string | undefined }
 const FILTERS = ['kind', 'within', 'from', 'to']
 
 function hitText({ kind, name, address, size, time, snippet, marks, path }: Hit, isColoured: boolean): string {
-  const bold = (text: string): string => (isColoured ? `\u001b[1m${text}\u001b[22m` : text)
+  const bold = (text: string): string => styled(isColoured, 'bold', text)
   const facts = [kind, size === null ? '' : humanSize(size), time?.slice(0, 16).replace('T', ' ')].filter(Boolean)
   const bounds = [0, ...marks.flat(), snippet.length]
   const parts = bounds.slice(1).map((end, at) => printable(snippet.slice(bounds[at], end)))

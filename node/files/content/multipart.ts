@@ -1,4 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { readAtMost } from '../../../protocols/shared/read-bytes.ts'
 import { decodeName } from './file-names.ts'
 import { formatSeconds } from './file-times.ts'
 import type { AddEntry, FileAttributes } from './types.ts'
@@ -30,18 +31,6 @@ export async function* readMultipart(source: AsyncIterable<Uint8Array>, type = '
     else yield { ...entry, link: decodeName(await readAtMost(content, MAX_LINK_BYTES, 'the target of a link')) }
     for await (const _ of content) continue
   }
-}
-
-/** @throws {CodedError} E_BODY_TOO_LARGE */
-export async function readAtMost(chunks: AsyncIterable<Uint8Array>, maxBytes: number, what: string): Promise<Buffer> {
-  const all: Uint8Array[] = []
-  let length = 0
-  for await (const chunk of chunks) {
-    length += chunk.length
-    if (length > maxBytes) throw new CodedError('E_BODY_TOO_LARGE', `${what} is over the limit of ${maxBytes} bytes`)
-    all.push(chunk)
-  }
-  return Buffer.concat(all)
 }
 
 function pathIn(head: string): string {

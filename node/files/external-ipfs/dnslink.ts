@@ -2,6 +2,7 @@
 import { Resolver } from 'node:dns/promises'
 import { isCid, parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 
 /** Node's resolver does not report the TTL of a TXT record, so every answer is kept for this long. */
 export const DNSLINK_TTL_S = 60
@@ -33,7 +34,7 @@ export const normalizeDomain = (text: string): string => text.toLowerCase().repl
 export class DnsLinks {
   readonly #resolver = new Resolver({ timeout: 2000, tries: 2 })
   /** By domain, the oldest first. */
-  readonly #cached = new Map<string, { link: Promise<DnsLink | undefined>; until: number }>()
+  readonly #cached = new BoundedMap<string, { link: Promise<DnsLink | undefined>; until: number }>(MAX_CACHED)
   #queries = 0
 
   /** @param servers - addresses with an optional port; `system` stands for the resolvers of the machine */
@@ -68,9 +69,7 @@ export class DnsLinks {
       (link) => keepFor(link === undefined ? MISSING_MS : DNSLINK_TTL_S * 1000),
       () => keepFor(MISSING_MS),
     )
-    this.#cached.delete(domain)
-    this.#cached.set(domain, entry)
-    if (this.#cached.size > MAX_CACHED) this.#cached.delete(this.#cached.keys().next().value!)
+    this.#cached.renew(domain, entry)
     return entry.link
   }
 

@@ -1,6 +1,7 @@
 import { Agent, type IncomingMessage } from 'node:http'
 import { Agent as TlsAgent } from 'node:https'
-import { readUpTo, sendRequest } from '../../base/http/outgoing.ts'
+import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
+import { sendRequest } from '../../base/http/outgoing.ts'
 import { dialOnlyPublic, type Transport } from './public-dialer.ts'
 
 export const REQUESTS_AT_ONCE = 8

@@ -12,6 +12,7 @@ import { sleep } from '../../../protocols/shared/pause.ts'
 import { STALE_HEAD } from '../../../protocols/shared/released-texts.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { DocumentOf, ParamsOf } from '../../base/http/route.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
@@ -54,7 +55,7 @@ export class Host {
   readonly #stopped: AbortSignal
   /** The running fetches and their last failures, by `CELL/SUBJECT`. */
   readonly #jobs = new Map<string, Promise<void>>()
-  readonly #failures = new Map<string, Failure>()
+  readonly #failures = new BoundedMap<string, Failure>(MAX_FAILURES)
   readonly #proofs = new TokenBuckets(1024)
 
   constructor(node: NodeContext, state: CellState, allowances: Tenants, stopped: AbortSignal) {
@@ -234,7 +235,6 @@ export class Host {
           freeBytes = Math.min(freeBytes, this.#freeBytes(cell))
         }
         this.#failures.set(key, { error, root, freeBytes, at: performance.now() })
-        if (this.#failures.size > MAX_FAILURES) this.#failures.delete(this.#failures.keys().next().value!)
       })
       .finally(() => this.#jobs.delete(key))
     this.#jobs.set(key, job)

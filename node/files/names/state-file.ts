@@ -1,6 +1,8 @@
+import { jsonIn } from '../../../protocols/shared/json-in.ts'
 import type { Client } from '../../base/cli/client.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { utf8Of, type PinImportRow, type PinRefusedRow } from '../pins/index.ts'
+import { utf8Of } from '../../base/text/decode.ts'
+import type { PinImportRow, PinRefusedRow } from '../pins/index.ts'
 import { usualTime } from '../../../protocols/shared/usual-time.ts'
 import { exportNames, IMPORT_BATCH, importNames } from './routes.ts'
 import { nameExportRow, type NameExportRow, type NameImportDocument } from './schemas.ts'
@@ -112,13 +114,5 @@ function withUsualTimes(row: { versions?: unknown }): object {
 }
 
 function jsonOf(text: string): { type?: unknown; versions?: unknown } | undefined {
-  try {
-    return JSON.parse(
-      Buffer.from(text, 'latin1')
-        .toString()
-        .replace(/^\uFEFF/, ''),
-    ) as { type?: unknown }
-  } catch {
-    return undefined
-  }
+  return jsonIn(new TextDecoder().decode(Buffer.from(text, 'latin1'))) as { type?: unknown } | undefined
 }

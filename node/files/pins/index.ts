@@ -17,7 +17,6 @@ export { claimDocumentOf, claimedPinOf, exportRowOf, namesOf, pinCidOf, pinCidOf
 export { FOLLOW_COMMANDS, follows, type Follow } from './follow-commands.ts'
 export { totalOf, totalText } from './copies/total-text.ts'
 export { cellName, copyTotal, type HostedCopy } from './hosted-copies.ts'
-export { utf8Of } from './import/import-lines.ts'
 export {
   current,
   marksSweep,

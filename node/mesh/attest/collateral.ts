@@ -3,6 +3,7 @@ import type { X509Certificate } from 'node:crypto'
 import dcap from '@phala/dcap-qvl'
 import { z } from 'zod'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { decoderFor } from '../../base/text/decode.ts'
 import { certificatesIn } from './certificates.ts'
 import { invalidReport } from './reports.ts'
 
@@ -36,8 +37,7 @@ export interface Platform {
 /** @throws {CodedError} E_INVALID_INPUT */
 export function collateralIn(bytes: Buffer, file: string): Collateral {
   try {
-    // PowerShell saves text as UTF-16.
-    return collateral.parse(JSON.parse(new TextDecoder(bytes[0] === 0xff ? 'utf-16le' : 'utf-8').decode(bytes)))
+    return collateral.parse(JSON.parse(decoderFor(bytes).decode(bytes)))
   } catch (cause) {
     throw new CodedError('E_INVALID_INPUT', `${file} cannot be read as Intel’s collateral`, {
       hint: `give a JSON object with ${Object.keys(collateral.shape).join(', ')}`,

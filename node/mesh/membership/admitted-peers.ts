@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import type { Admitted } from './verdict.ts'
 import type { Credentials } from './verifier.ts'
 
@@ -8,9 +9,9 @@ type AdmittedPeer = Admitted & Required<Credentials>
 /** The last verdict on each peer with its credentials, so that a new fact can be applied to a peer that is connected. */
 export class AdmittedPeers {
   /** Only this node's operator adds to this group, so no crowd of peers can displace the record of a limit. */
-  readonly byLine = new Map<string, AdmittedPeer>()
-  readonly #fullOrUnchecked = new Map<string, AdmittedPeer>()
-  readonly #others = new Map<string, AdmittedPeer>()
+  readonly byLine = new BoundedMap<string, AdmittedPeer>(MAX_OF_GROUP)
+  readonly #fullOrUnchecked = new BoundedMap<string, AdmittedPeer>(MAX_OF_GROUP)
+  readonly #others = new BoundedMap<string, AdmittedPeer>(MAX_OF_GROUP)
 
   get(peerId: string): AdmittedPeer | undefined {
     return this.byLine.get(peerId) ?? this.#fullOrUnchecked.get(peerId) ?? this.#others.get(peerId)
@@ -21,6 +22,6 @@ export class AdmittedPeers {
     for (const group of [this.byLine, this.#fullOrUnchecked, this.#others]) group.delete(peerId)
     const usual = role === 'full' || peer.kind === 'unchecked' ? this.#fullOrUnchecked : this.#others
     const group = peer.ground === 'line' ? this.byLine : usual
-    if (group.set(peerId, peer).size > MAX_OF_GROUP) group.delete(group.keys().next().value!)
+    group.set(peerId, peer)
   }
 }

@@ -1,4 +1,5 @@
 import type { Member } from '../../../protocols/admission/index.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 
 /** The most visitors, and the most other members besides the founders. The one not seen for longest is forgotten. */
 export const MAX_KNOWN_MEMBERS = 4096
@@ -15,10 +16,10 @@ interface KnownMember {
 export class KnownMembers {
   readonly #lasting: Map<string, Member>
   /** In order of last use. */
-  readonly #met = new Map<string, KnownMember>()
+  readonly #met = new BoundedMap<string, KnownMember>(MAX_KNOWN_MEMBERS)
 
   /** The light nodes of other cells, which must not displace this cell's nodes or the full nodes. */
-  readonly #visitors = new Map<string, KnownMember>()
+  readonly #visitors = new BoundedMap<string, KnownMember>(MAX_KNOWN_MEMBERS)
   readonly #cell: string
   #added = 0
 
@@ -33,8 +34,6 @@ export class KnownMembers {
     if (this.#lasting.has(member.peerId)) return
     this.#added += 1
     this.#touch({ member, expires })
-    const group = this.#groupOf(member)
-    if (group.size > MAX_KNOWN_MEMBERS) group.delete(group.keys().next().value!)
   }
 
   get(peerId: string, now: number): Member | undefined {

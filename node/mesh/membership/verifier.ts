@@ -13,6 +13,7 @@ import {
   type Member,
 } from '../../../protocols/admission/index.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import type { WallClock } from '../../base/host/wall-clock.ts'
 import type { CellRecord } from './cell-record.ts'
 import { CarriedKeys, type CarriedKey } from './roster/carried-keys.ts'
@@ -64,9 +65,11 @@ export class Verifier implements Facts {
   isAcceptedByCell = (_peerId: string): boolean => false
   readonly carried: CarriedKeys
   /** The full nodes that this node has refused and not admitted since, oldest first. `at` is monotonic. */
-  readonly refused = new Map<string, { claimed: Member; kind: Refused['kind']; code: string; at: number }>()
+  readonly refused = new BoundedMap<string, { claimed: Member; kind: Refused['kind']; code: string; at: number }>(
+    MAX_REFUSED,
+  )
   /** The nodes that have been refused because a restored backup does not know them, oldest first. */
-  readonly #newcomers = new Map<string, Certificate>()
+  readonly #newcomers = new BoundedMap<string, Certificate>(MAX_REFUSED)
   readonly #admitted = new Map<string, number>()
   /** The cells whose nodes have shown another cell's invitation. */
   readonly #invited = new Set<string>()
@@ -281,7 +284,6 @@ export class Verifier implements Facts {
   #requireConfirmed(peerId: string, certificate: Certificate | undefined): void {
     if (!this.roster!.isUnconfirmed(peerId, certificate)) return
     if (certificate !== undefined && this.roster!.entry(peerId) === undefined) this.#newcomers.set(peerId, certificate)
-    if (this.#newcomers.size > MAX_REFUSED) this.#newcomers.delete(this.#newcomers.keys().next().value!)
     throw refuse('E_MEMBER_UNCONFIRMED')
   }
 
@@ -295,9 +297,7 @@ export class Verifier implements Facts {
 
   #refuse({ kind, claimed, error }: Refused): never {
     if (claimed?.role !== 'full') throw error
-    this.refused.delete(claimed.peerId)
-    this.refused.set(claimed.peerId, { claimed, kind, code: codeOf(error), at: performance.now() })
-    if (this.refused.size > MAX_REFUSED) this.refused.delete(this.refused.keys().next().value!)
+    this.refused.renew(claimed.peerId, { claimed, kind, code: codeOf(error), at: performance.now() })
     throw error
   }
 

@@ -89,7 +89,6 @@ export async function assembleLibp2p(
         score: parts.score,
         isLowPower,
         nextSequence: init.nextSequence,
-        scheduler: init.scheduler,
       }),
       dht: await dhtService({ meshId: membership.meshId, mode: role.dht, namespaces, isLowPower }),
       ...(relays ? { relay: await relayServer(config.relay) } : {}),

@@ -2,7 +2,7 @@ import { isScalar, isSeq, parseDocument, stringify, visit, type Document } from 
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { WRAPPER } from '../../base/config/source-file.ts'
 import { mayHoldSecret } from '../../base/http/redact.ts'
-import { textOf } from '../../base/storage/text-file.ts'
+import { textOf } from '../../base/text/decode.ts'
 
 /** A key that is only called `key` names a file or a public key. */
 const SECRET = /(^|_)(token|secret|password|ticket)$|_key$/

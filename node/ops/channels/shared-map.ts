@@ -1,5 +1,6 @@
 import type { z } from 'zod'
 import type { FeatureRequest, Tree } from '../../../consensus/cell-state/index.ts'
+import { jsonIn } from '../../../protocols/shared/json-in.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 
@@ -43,7 +44,7 @@ export class SharedMap<T> {
     const found = new Map<string, T>()
     for (const [key, text] of this.#agreed?.entries(this.#agreed.cell.tree) ?? this.#local) {
       if (!key.startsWith(this.#prefix)) continue
-      const parsed = this.#schema.safeParse(jsonOf(text))
+      const parsed = this.#schema.safeParse(jsonIn(text))
       if (parsed.success) found.set(key.slice(this.#prefix.length), parsed.data)
     }
     return found
@@ -61,13 +62,5 @@ export class SharedMap<T> {
       await this.#store.put(`map/${key}`, Buffer.from(text))
       this.#local.set(key, text)
     }
-  }
-}
-
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
   }
 }

@@ -1,6 +1,6 @@
 // What WhatsApp's Cloud API needs beyond the other kinds of channel.
 import type { IncomingMessage } from 'node:http'
-import { readUpTo } from '../../base/http/outgoing.ts'
+import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
 
 const MAX_ERROR_BYTES = 16_384
 /** Outages, rate limits and an expired token. They can come with the status 400, but are not the message's fault. */

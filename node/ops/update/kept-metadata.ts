@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { jsonIn } from '../../../protocols/shared/json-in.ts'
 import { writeFileDurable } from '../../base/storage/files.ts'
 import { isMissing, storageError } from '../../base/storage/storage-error.ts'
 import { updatePath } from './places.ts'
@@ -15,11 +16,7 @@ export type Edition = z.output<typeof metadata>['signed']
 
 /** Reads the version and the expiry of a TUF file without verifying it. */
 export function editionOf(bytes: Buffer | undefined): Edition | undefined {
-  try {
-    return metadata.parse(JSON.parse(String(bytes))).signed
-  } catch {
-    return undefined
-  }
+  return metadata.safeParse(jsonIn(String(bytes))).data?.signed
 }
 
 /** The newest TUF metadata that this node has verified, starting from one chosen root. */

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { Updater, type Fetcher, type TargetFile } from 'tuf-js'
 import { DownloadHTTPError } from 'tuf-js/dist/error.js'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
 import { editionOf, type KeptMetadata } from './kept-metadata.ts'
 import { refusal } from './refusal.ts'
 import { readRoot } from './root.ts'
@@ -133,21 +134,13 @@ class BlockFetcher implements Fetcher {
 
   async downloadBytes(url: string, maxBytes: number): Promise<Buffer> {
     const path = new URL(url).pathname.slice(1)
-    const chunks: Uint8Array[] = []
-    let length = 0
-    try {
-      for await (const chunk of this.#read(path)) {
-        length += chunk.length
-        if (length > maxBytes) break
-        chunks.push(Buffer.from(chunk))
-      }
-    } catch (error) {
+    const bytes = await readUpTo(this.#read(path), maxBytes).catch((error: unknown) => {
       if (!NOT_IN_RELEASE.test(codeOf(error))) throw (this.failure = error)
       this.missing = path
       throw new DownloadHTTPError(NOT_FOUND, 404)
-    }
-    if (length > maxBytes) throw new Error(`it was altered (${path} is too long)`)
-    return Buffer.concat(chunks)
+    })
+    if (bytes.length > maxBytes) throw new Error(`it was altered (${path} is too long)`)
+    return bytes
   }
 
   downloadFile<T>(): Promise<T> {

@@ -4,6 +4,7 @@ import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { ROSTER_BYTES, type ClockReport } from '../../../protocols/clocks/index.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { sha256 } from '../../../protocols/shared/sha256.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 
 /** A report stands for this long after its node has gone, so that a restart changes nothing. */
 export const STANDS_MS = 30_000
@@ -32,7 +33,7 @@ export interface ClockBoardInit {
 /** The latest clock report of each node, and what follows from them for the members of the chain. It has no I/O. */
 export class ClockBoard {
   readonly #init: ClockBoardInit
-  readonly #entries = new Map<string, Entry>()
+  readonly #entries = new BoundedMap<string, Entry>(MAX_REPORTS)
   readonly #startedAt: number
 
   constructor(init: ClockBoardInit) {
@@ -53,9 +54,7 @@ export class ClockBoard {
   hear(peerId: string, report: ClockReport): ClockReport | undefined {
     const [before, last] = [this.standing(peerId), this.#entries.get(peerId)]
     const lostAt = this.#init.isConnected(peerId) ? Infinity : (last?.lostAt ?? -Infinity)
-    this.#entries.delete(peerId)
-    this.#entries.set(peerId, { report, heardAt: this.#init.now(), lostAt })
-    if (this.#entries.size > MAX_REPORTS) this.#entries.delete(this.#entries.keys().next().value!)
+    this.#entries.renew(peerId, { report, heardAt: this.#init.now(), lostAt })
     return before
   }
 

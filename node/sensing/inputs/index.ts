@@ -1,7 +1,7 @@
 // What other features may import from this folder.
 export { checkSignal, type SignalConfig, signalOmega, signalStep } from './ingest/config.ts'
 export { CountedTimes } from './ingest/counted-times.ts'
-export { refuseNoText, refuseOtherAudio } from './ingest/encoding.ts'
+export { refuseNoText, refuseOtherAudio } from './ingest/not-text.ts'
 export type { IngestDeps, IngestEvent } from './ingest/events.ts'
 export { type Clock, createIngest, systemClock } from './ingest/index.ts'
 export { lineBytes, type LineBytes, MAX_IMPORTED_CHARS } from './ingest/lines.ts'

@@ -11,8 +11,9 @@ import {
 } from '../../../consensus/tlog/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
 import { mediaTypeOf } from '../../base/http/media-type.ts'
-import { readUpTo, reasonOf, sendRequest } from '../../base/http/outgoing.ts'
+import { reasonOf, sendRequest } from '../../base/http/outgoing.ts'
 import { keyOfOrigin } from './origin.ts'
 
 const ANSWER_MS = 15_000

@@ -1,5 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
+import { readAtMost } from '../../../protocols/shared/read-bytes.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { Reply } from '../../base/http/reply.ts'
@@ -21,7 +22,7 @@ export function create(node: NodeContext): RunningFeature {
   const requests = new Semaphore(REQUESTS_AT_ONCE)
   const finder = new SourceFinder()
   const handler = serve(readRemotely, async (call) => {
-    const queries = decodeRequest(await bodyOf(call.upload()))
+    const queries = decodeRequest(await readAtMost(call.upload(), MAX_REQUEST_BYTES))
     const asker = { node, store: await node.load(readings), caller: call.caller, signal: call.signal }
     await requests.take(call.signal)
     const ended = new AbortController()
@@ -58,15 +59,4 @@ async function* watchSending(chunks: AsyncIterable<Uint8Array>, onStall: () => v
     clearTimeout(timer)
     onEnd()
   }
-}
-
-async function bodyOf(upload: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = []
-  let length = 0
-  for await (const chunk of upload) {
-    if ((length += chunk.length) > MAX_REQUEST_BYTES)
-      throw new CodedError('E_BODY_TOO_LARGE', `the body is over the limit of ${MAX_REQUEST_BYTES} bytes`)
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks)
 }

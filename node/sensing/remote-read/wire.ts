@@ -1,6 +1,6 @@
 // The messages of Prometheus's remote read: protobuf in Snappy's block format. Every client accepts an answer of plain samples.
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
-import { snappyUncompress } from 'hyparquet/src/snappy.js'
+import { snappyUncompress } from 'hyparquet'
 import { RE2JS } from 're2js'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 

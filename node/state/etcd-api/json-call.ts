@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { STATUS_CODES, type IncomingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
 import { PassThrough } from 'node:stream'
+import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
 import { json, text } from '../../base/http/answer.ts'
 import { Reply } from '../../base/http/reply.ts'
 import { JSON_TYPE } from '../../base/http/route.ts'
@@ -132,18 +133,11 @@ export class JsonCall implements Call {
   }
 
   async #readBody(maxBytes: number): Promise<unknown[]> {
-    const chunks: Uint8Array[] = []
-    let bytes = 0
-    try {
-      for await (const chunk of this.#http.upload()) {
-        if ((bytes += chunk.length) > JSON_GROWTH * maxBytes) break
-        chunks.push(chunk)
-      }
-    } catch {
+    const bytes = await readUpTo(this.#http.upload(), JSON_GROWTH * maxBytes).catch(() => {
       throw new GrpcError('Canceled', 'kairos: the request is incomplete')
-    }
-    if (bytes > JSON_GROWTH * maxBytes) throw etcdError('E_KV_TOO_LARGE')
-    return parseObjects(Buffer.concat(chunks).toString())
+    })
+    if (bytes.length > JSON_GROWTH * maxBytes) throw etcdError('E_KV_TOO_LARGE')
+    return parseObjects(bytes.toString())
   }
 
   #encode(body: unknown, maxBytes: number): Uint8Array {

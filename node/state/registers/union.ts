@@ -1,4 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { jsonIn } from '../../../protocols/shared/json-in.ts'
 import { decimalOf, isLess } from './numbers.ts'
 
 const MAX_DEPTH = 128
@@ -24,11 +25,7 @@ export function unionOf(values: readonly string[]): string {
 }
 
 function isArray(text: string): boolean {
-  try {
-    return Array.isArray(JSON.parse(text))
-  } catch {
-    return false
-  }
+  return Array.isArray(jsonIn(text))
 }
 
 function itemsOf(next: Next, depth: number): string[] {

@@ -1,6 +1,7 @@
 // A light node has no agreed state. It verifies a token's signatures itself, and asks its cell whether the token stands.
 import { setMaxListeners } from 'node:events'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
@@ -33,7 +34,7 @@ interface ActiveToken {
 class LightVerifier {
   readonly #asker: Pick<TokenStatusAsker, 'ask'>
   readonly #now: () => number
-  readonly #grants = new Map<string, Grant>()
+  readonly #grants = new BoundedMap<string, Grant>(MAX_CACHED)
   readonly #held = new Map<string, WeakRef<ActiveToken>>()
   readonly #byUser = new WeakMap<Caller | AbortSignal, ActiveToken>()
 
@@ -51,7 +52,6 @@ class LightVerifier {
     if (known !== undefined) this.#learn(known, verdict)
     throwIf(endError(verdict.standing, grant, this.#now()))
     if (known?.ending.signal.aborted === false) return known.caller
-    if (this.#grants.size >= MAX_CACHED) this.#grants.delete(this.#grants.keys().next().value!)
     this.#grants.set(token, grant)
     const held = this.#hold(grant, verdict)
     this.#held.set(token, new WeakRef(held))

@@ -2,6 +2,7 @@ import type { X509Certificate } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import type { AttestingState } from '../../mesh/cell/index.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import type { Grant } from './blocks.ts'
@@ -32,7 +33,7 @@ export class Verifier {
   readonly #cell: Cell
   readonly #now: () => number
   readonly #policy: () => Policy | undefined
-  readonly #cache = new Map<string | bigint, Verified>()
+  readonly #cache = new BoundedMap<string | bigint, Verified>(MAX_CACHED)
   readonly #byCaller = new WeakMap<Caller, Verified>()
   /** Tokens whose `ended` signal is in use. They are held weakly, because a holder can derive any number of tokens. */
   readonly #watched = new Set<WeakRef<Verified>>()
@@ -110,7 +111,6 @@ export class Verifier {
       verified = this.#verifiedOf(read())
     }
     const caller = this.#confirm(verified)
-    if (this.#cache.size >= MAX_CACHED) this.#cache.delete(this.#cache.keys().next().value!)
     this.#cache.set(cacheKeyOf(proof), verified)
     return caller
   }

@@ -7,7 +7,8 @@ import type { Io } from '../../base/cli/io.ts'
 import { countArgument, examples, type Register } from '../../base/cli/program.ts'
 import { readBytes } from '../../base/cli/read-text.ts'
 import { counted, printable } from '../../base/cli/text.ts'
-import { messageFor, NEWLINE, publishLines } from './lines.ts'
+import { LF } from '../../base/text/lines.ts'
+import { messageFor, publishLines } from './lines.ts'
 import { publishMessages, subscribe } from './routes.ts'
 
 export const register: Register = (program, io) => {
@@ -55,8 +56,7 @@ function registerSub(parent: Command, io: Io): void {
           io.note(`ready: subscribed to ${subject}`)
           continue
         }
-        if (raw && !io.flags.json)
-          await io.write(Buffer.concat([Buffer.from(row.data, row.encoding), Buffer.of(NEWLINE)]))
+        if (raw && !io.flags.json) await io.write(Buffer.concat([Buffer.from(row.data, row.encoding), Buffer.of(LF)]))
         else
           await io.row(row, () =>
             printable(`${row.subject} ${row.encoding ? 'base64:' : ''}${row.data.replace(/\r?\n?$/, '')}`),

@@ -2,12 +2,12 @@ import { isUtf8 } from 'node:buffer'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { MAX_MESSAGE_BYTES } from '../../../protocols/topics/index.ts'
 import { counted, printable } from '../../base/cli/text.ts'
+import { LineSplitter } from '../../base/text/lines.ts'
 import { MAX_BATCH } from './routes.ts'
 
 /** A request stays below the API's limit of 1 MiB, even with one more message in which every byte is escaped. */
 const BATCH_CHARS = 262_144
 const MAX_NAMED = 20
-export const NEWLINE = 0x0a
 /** These errors blame a message. Any other error would refuse the following lines too. */
 const OF_ONE_LINE = ['E_TOPIC_TOO_LARGE', 'E_SCHEMA_MISMATCH', 'E_SCHEMA_COSTLY']
 
@@ -74,18 +74,9 @@ export async function publishLines(
 
 /** Yields the complete lines of each chunk as soon as it arrives. A line over the limit is cut, but stays over it. */
 async function* linesOf(input: AsyncIterable<Uint8Array | string>): AsyncIterable<Buffer[]> {
-  let rest = Buffer.alloc(0)
-  for await (const chunk of input) {
-    rest = Buffer.concat([rest, Buffer.from(chunk)])
-    const lines: Buffer[] = []
-    for (let end = rest.indexOf(NEWLINE); end >= 0; end = rest.indexOf(NEWLINE)) {
-      lines.push(rest.subarray(0, end))
-      rest = rest.subarray(end + 1)
-    }
-    yield lines
-    rest = rest.subarray(0, MAX_MESSAGE_BYTES + 1)
-  }
-  if (rest.length > 0) yield [rest]
+  const splitter = new LineSplitter(MAX_MESSAGE_BYTES)
+  for await (const chunk of input) yield splitter.take(Buffer.from(chunk))
+  if (splitter.heldBytes > 0) yield [splitter.end()]
 }
 
 /** Yields the messages of each request, and null in the place of a line that is too long. */

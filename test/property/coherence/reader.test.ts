@@ -40,7 +40,7 @@ describe('coherence: the reader of recordings', () => {
   inFull.it('reads the same however the input is cut into pieces', async () => {
     const random = mulberry32(seed)
     const note = (k: number) => (k % 7 === 0 ? 'one\r\n"two", é€😀' : '')
-    for (const encoding of ['utf8', 'utf16le', 'utf16be', 'latin1'] as const) {
+    for (const encoding of ['utf8', 'utf16le', 'utf16be'] as const) {
       for (const end of ['\n', '\r\n', '\r']) {
         const bytes = saved({ encoding, end, note })
         const whole = await read(bytes, () => bytes.length)

@@ -2,8 +2,8 @@ import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { GraphQLError } from 'graphql'
 import { parseWithinLimits } from '../../../node/app/rpc/graphql/documents.ts'
-import { LineReader } from '../../../node/app/rpc/line-reader.ts'
 import { errorText, parseMessage } from '../../../node/app/rpc/rpc-messages.ts'
+import { LineSplitter } from '../../../node/base/text/lines.ts'
 import { openRpc } from '../../helpers/api/rpc.ts'
 import { rounds } from '../../helpers/seeds.ts'
 import { startScene, TOKEN } from '../../unit/app/rpc/scene.ts'
@@ -28,11 +28,9 @@ describe('the parsers of the transports', () => {
     const lines = fc.array(fc.string({ unit: 'grapheme', maxLength: 20 }))
     const property = fc.property(lines, fc.integer({ min: 1, max: 50 }), (lines, size) => {
       const bytes = Buffer.from(lines.map((line) => `${line}\n`).join(''))
-      const [reader, read] = [new LineReader(40), []]
-      for (let at = 0; at < bytes.length; at += size)
-        if (!reader.push(bytes.subarray(at, at + size), (line) => read.push(line))) break
-      const tooLong = lines.findIndex((line) => Buffer.byteLength(line) > 40)
-      expect(read).to.deep.equal(tooLong === -1 ? lines : lines.slice(0, tooLong))
+      const [splitter, read] = [new LineSplitter(40), []]
+      for (let at = 0; at < bytes.length; at += size) read.push(...splitter.take(bytes.subarray(at, at + size)))
+      expect(read).to.deep.equal(lines.map((line) => Buffer.from(line).subarray(0, 41)))
     })
     fc.assert(property, RUNS)
   })

@@ -6,6 +6,7 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { backoffMs, jittered } from '../../../../protocols/shared/backoff.ts'
 import { shuffled } from '../../../../protocols/shared/shuffled.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { MESH, type Audience } from '../../../base/host/audience.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -27,7 +28,7 @@ export class Rendezvous {
   readonly #pubsub: GossipSub
   readonly #stopping: AbortSignal
   readonly #searches = new Map<string, { attempt: number; dueAt: number; peers: number }>()
-  readonly #publishedAt = new Map<string, number>()
+  readonly #publishedAt = new BoundedMap<string, number>(MAX_PUBLISHED)
   #isMeeting = false
 
   constructor(node: NodeContext, audience: Audience, pubsub: GossipSub, stopping: AbortSignal) {
@@ -46,9 +47,7 @@ export class Rendezvous {
   }
 
   notePublished(topic: string): void {
-    this.#publishedAt.delete(topic)
-    this.#publishedAt.set(topic, performance.now())
-    if (this.#publishedAt.size > MAX_PUBLISHED) this.#publishedAt.delete(this.#publishedAt.keys().next().value!)
+    this.#publishedAt.renew(topic, performance.now())
   }
 
   /** Runs the searches that are due. It never rejects. */

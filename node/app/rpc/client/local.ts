@@ -6,7 +6,7 @@ import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { resolvePaths, type Paths } from '../../../base/config/paths.ts'
 import { SOCKET_NAME, socketAddress } from '../../../base/http/socket-path.ts'
 import { readApiFiles } from '../../../base/storage/api-file.ts'
-import { LineReader } from '../line-reader.ts'
+import { LineSplitter } from '../../../base/text/lines.ts'
 import { connect as connectToUrl, openMesh, type Mesh } from './mesh.ts'
 import type { ConnectOptions, Wire, WireEvents } from './types.ts'
 import { dialWebSocket } from './web-socket.ts'
@@ -40,8 +40,11 @@ async function dialSocket(path: string, { onMessage, onClose }: WireEvents): Pro
   const { address, release } = socketAddress(path)
   const socket = connectSocket(address)
   await once(socket, 'connect').finally(release)
-  const reader = new LineReader(MAX_ANSWER_BYTES)
-  socket.on('data', (chunk: Buffer) => reader.push(chunk, onMessage) || socket.destroy())
+  const splitter = new LineSplitter()
+  socket.on('data', (chunk: Buffer) => {
+    for (const line of splitter.take(chunk)) onMessage(line.toString())
+    if (splitter.heldBytes > MAX_ANSWER_BYTES) socket.destroy()
+  })
   socket.on('error', () => socket.destroy()).on('close', onClose)
   return { send: (text) => void socket.write(`${text}\n`), close: () => void socket.destroy() }
 }

@@ -8,6 +8,7 @@ import {
   type GraphQLSchema,
   type SelectionSetNode,
 } from 'graphql'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 
 const MAX_BYTES = 16_384
 const MAX_FIELDS = 200
@@ -24,7 +25,7 @@ const MAX_CACHED = 128
 /** Parses and validates documents. Validation takes quadratic time, so the limits are checked first and results are cached. */
 export class Documents {
   readonly #schema: GraphQLSchema
-  readonly #valid = new Map<string, DocumentNode>()
+  readonly #valid = new BoundedMap<string, DocumentNode>(MAX_CACHED)
 
   constructor(schema: GraphQLSchema) {
     this.#schema = schema
@@ -37,7 +38,6 @@ export class Documents {
       const document = parseWithinLimits(text)
       const errors = validate(this.#schema, document, undefined, { maxErrors: 10 })
       if (errors.length > 0) return errors
-      if (this.#valid.size >= MAX_CACHED) this.#valid.delete(this.#valid.keys().next().value!)
       this.#valid.set(text, document)
       return document
     } catch (error) {

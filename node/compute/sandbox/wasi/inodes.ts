@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { mebibytes, START_MS, Stop, type InputEntry, type OutputEntry, type Question } from '../task.ts'
 import { fail } from './errno.ts'
 
@@ -32,7 +33,7 @@ export class Files {
   readonly stdout: Inode
   readonly #ask: (question: Question) => unknown
   readonly #quotaBytes: number
-  readonly #pieces = new Map<string, Uint8Array>()
+  readonly #pieces = new BoundedMap<string, Uint8Array>(KEPT_PIECES)
   #usedBytes = 0
   #created = 0
   #lastNumber = 0
@@ -156,7 +157,6 @@ export class Files {
       const length = Math.min(PIECE_BYTES, size - offset)
       const piece = this.#ask({ type: 'read', ref: ref!, offset, length }) as Uint8Array
       if (piece.length !== length) throw new Stop('input', 'an input does not have the size that it states')
-      if (this.#pieces.size === KEPT_PIECES) this.#pieces.delete(this.#pieces.keys().next().value!)
       this.#pieces.set(key, piece)
     }
     return this.#pieces.get(key)!

@@ -1,6 +1,7 @@
 /** Reads Office Open XML (docx, xlsx, pptx) and OpenDocument. Both are ZIP archives of XML files. */
 import { unzipSync } from 'fflate'
 import { Parser } from 'htmlparser2'
+import { decoderFor } from '../../../base/text/decode.ts'
 import { Unreadable, type Write } from './types.ts'
 
 /** The limit on the unpacked size of the parts that are read. Pictures are never unpacked. */
@@ -69,7 +70,7 @@ function visit(xml: Uint8Array, { text, hidden, gaps }: Dialect, write: Write, o
     },
     { xmlMode: true },
   )
-  const decoder = new TextDecoder(xml[0] === 0xff ? 'utf-16le' : xml[0] === 0xfe ? 'utf-16be' : 'utf-8')
+  const decoder = decoderFor(xml)
   for (let at = 0; at < xml.length; at += PIECE_BYTES)
     parser.write(decoder.decode(xml.subarray(at, at + PIECE_BYTES), { stream: true }))
   parser.end()

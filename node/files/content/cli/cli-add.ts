@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { Option } from 'commander'
+import { readAtMost } from '../../../../protocols/shared/read-bytes.ts'
 import {
   addContent,
   type AddPinRow,
@@ -339,10 +340,7 @@ async function streamOf(io: Io, [path = '', ...others]: string[], flags: Flags) 
 /** The patterns come after the rules of the file, so they have the last word. */
 async function readIgnores(io: Io, { ignore = [], ignoreRulesPath: file }: Flags): Promise<Ignores | undefined> {
   if (file === undefined && ignore.length === 0) return undefined
-  const [{ parseIgnores, rulesIn, MAX_IGNORE_BYTES }, { readAtMost }] = await Promise.all([
-    import('../../../base/storage/ignore.ts'),
-    import('../multipart.ts'),
-  ])
+  const { parseIgnores, rulesIn, MAX_IGNORE_BYTES } = await import('../../../base/storage/ignore.ts')
   const bytes = file === undefined ? Buffer.of() : await readAtMost(readInput(file, io.signal), MAX_IGNORE_BYTES, file)
   try {
     return parseIgnores([rulesIn(bytes, file ?? ''), ...ignore].join('\n'))

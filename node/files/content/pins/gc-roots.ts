@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
+import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import type { OwnLease } from './leases.ts'
 import { isLeaf, linksOf } from './links.ts'
 import { asV1 } from './records.ts'
@@ -126,10 +127,8 @@ export async function* storedBlocks(
 }
 
 async function storedLinks(cid: CID, store: SweepLeasesInit['store']): Promise<CID[]> {
-  const parts: Uint8Array[] = []
   try {
-    for await (const part of store.get(cid)) parts.push(part)
-    return linksOf(cid, Buffer.concat(parts))
+    return linksOf(cid, await readUpTo(store.get(cid)))
   } catch (error) {
     if (NO_LINKS.test(codeOf(error))) return []
     throw error

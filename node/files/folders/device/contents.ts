@@ -1,5 +1,6 @@
 import { realpath } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import { realDisk } from '../sync/disk.ts'
 import type { FolderSync, KnownFile } from '../sync/ports.ts'
 
@@ -59,13 +60,7 @@ export class FolderContents {
 
   /** Reads the first `size` bytes of a file. */
   async read(path: string, size: number): Promise<Buffer> {
-    const chunks: Uint8Array[] = []
-    let bytes = 0
-    for await (const chunk of realDisk.read(await this.#locate(path), size)) {
-      chunks.push(chunk)
-      if ((bytes += chunk.length) > size) break
-    }
-    return Buffer.concat(chunks, Math.min(bytes, size))
+    return (await readUpTo(realDisk.read(await this.#locate(path), size), size)).subarray(0, size)
   }
 
   /** The folder waits for the listener before it stops and, if it is removed, before it erases its state. */

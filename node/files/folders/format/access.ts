@@ -10,6 +10,7 @@ import { bytes } from '../../../../protocols/shared/fields.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { sign, verify } from '../../../../protocols/shared/signature.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { formatIdentity, identityOf, parseIdentities, type Identity } from './age-keys.ts'
 import { decrypt, derive, encrypt } from './age.ts'
 import { keysAfter, peerIdOfKey, type FurtherKey } from './further-keys.ts'
@@ -88,9 +89,9 @@ export const countListsBefore = ({ lists }: Access, peerId: string): number =>
 export const signingKeyOf = (recovery: Identity): Promise<Ed25519PrivateKey> =>
   generateKeyPairFromSeed('Ed25519', derive(recovery.secret, Buffer.alloc(0), 'kairos/folder-recovery/1'))
 
-/** Every version repeats the whole chain, so the chains that were verified last are remembered, by their first signature. */
-const verified = new Map<string, Access>()
 const REMEMBERED_CHAINS = 4
+/** Every version repeats the whole chain, so the chains that were verified last are remembered, by their first signature. */
+const verified = new BoundedMap<string, Access>(REMEMBERED_CHAINS)
 const REMEMBERED_FROM_LISTS = 8
 
 function verifyChain(cid: string, lists: Access['lists']): Access {
@@ -117,7 +118,6 @@ function verifyChain(cid: string, lists: Access['lists']): Access {
   }
   const access = { ...newest!, cid, lists, hashes, recoveryKey: lists[0]!.signer, issued: [...issued] }
   if (lists.length > REMEMBERED_FROM_LISTS) verified.set(name, access)
-  if (verified.size > REMEMBERED_CHAINS) verified.delete(verified.keys().next().value!)
   return access
 }
 

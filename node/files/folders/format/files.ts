@@ -1,5 +1,6 @@
 /** Has the cipher thread read and write large files itself, so that their plaintext never passes through the main thread. */
 import { randomBytes } from 'node:crypto'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import type { Keyring } from './access.ts'
 import type { ChunkOptions, CutPiece } from './cipher-jobs.ts'
 import { begin } from './cipher-thread.ts'
@@ -25,7 +26,7 @@ export interface LargeFile {
 /** The key never leaves the process, so nobody can choose other content with the same checksum. */
 const checksumKey = randomBytes(16)
 /** The checksums of recently hashed content, by its hash. The oldest comes first. */
-const checksums = new Map<string, string>()
+const checksums = new BoundedMap<string, string>(MAX_CHECKSUMS)
 
 const readingOf = (fd: number, { size }: LargeFile, isHashed: boolean): Reading => ({ fd, size, isHashed, checksumKey })
 
@@ -44,9 +45,7 @@ export async function hashFile(file: LargeFile): Promise<string> {
     await handle.close()
   }
   await file.check(digests.size)
-  checksums.delete(digests.hash)
-  if (checksums.set(digests.hash, digests.checksum).size > MAX_CHECKSUMS)
-    checksums.delete(checksums.keys().next().value!)
+  checksums.renew(digests.hash, digests.checksum)
   return digests.hash
 }
 

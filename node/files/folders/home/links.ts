@@ -3,6 +3,7 @@ import { CID } from 'multiformats/cid'
 import { code as RAW } from 'multiformats/codecs/raw'
 import { generationOf, pinOf, requestOf, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { readsAllContent } from '../../../mesh/membership/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
@@ -31,7 +32,7 @@ export class Links {
   readonly #cell: CellState
   readonly #shared: SharedBlocks
   /** The pieces of the links that were fetched last, by root. */
-  readonly #pieces = new Map<string, string[]>()
+  readonly #pieces = new BoundedMap<string, string[]>(CACHED_ROOTS)
 
   constructor(node: NodeContext, shared: SharedBlocks) {
     this.#node = node
@@ -108,9 +109,7 @@ export class Links {
 
   async #piecesOf(root: string, get: Get): Promise<string[]> {
     const pieces = this.#pieces.get(root) ?? linkRootCodec.decode(await get(CID.parse(root))).pieces.map(String)
-    this.#pieces.delete(root)
-    this.#pieces.set(root, pieces)
-    if (this.#pieces.size > CACHED_ROOTS) this.#pieces.delete(this.#pieces.keys().next().value!)
+    this.#pieces.renew(root, pieces)
     return pieces
   }
 

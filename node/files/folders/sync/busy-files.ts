@@ -1,5 +1,6 @@
 /** Delays the files that keep changing, such as logs, because each version stores at least one whole piece. */
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { IGNORE_FILE } from './names.ts'
 import { stemOf } from './open-files.ts'
 import type { RemoteStep } from './plan.ts'
@@ -30,7 +31,7 @@ interface Streak {
 export class BusyFiles {
   /** The sizes of the files that the last round has delayed, by their paths. */
   readonly delayed = new Map<string, number>()
-  readonly #streaks = new Map<string, Streak>()
+  readonly #streaks = new BoundedMap<string, Streak>(MAX_FILES)
   readonly #now: () => number
   #dueMs = Infinity
   #mayDelay = true
@@ -84,9 +85,7 @@ export class BusyFiles {
     for (const { path, file } of this.#changes.splice(0)) {
       if (!same(base.get(path), file)) continue
       const { sent = 0, changedMs = now } = this.#streaks.get(path) ?? {}
-      this.#streaks.delete(path)
-      this.#streaks.set(path, { sent: sent + 1, sentMs: now, hash: file.hash, changedMs })
-      if (this.#streaks.size > MAX_FILES) this.#streaks.delete(this.#streaks.keys().next().value!)
+      this.#streaks.renew(path, { sent: sent + 1, sentMs: now, hash: file.hash, changedMs })
     }
   }
 

@@ -16,6 +16,7 @@ import {
   type FileHandle,
 } from 'node:fs/promises'
 import { join, sep } from 'node:path'
+import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { rename, WATCHES_TREES } from '../../../base/system/files.ts'
 import { findWriters } from '../../../base/system/open-files.ts'
@@ -220,10 +221,7 @@ export const readText = async (disk: Disk, path: string): Promise<string | undef
 
 export async function readBytes(disk: Disk, path: string): Promise<Buffer | undefined> {
   const facts = await disk.stat(path)
-  if (facts === undefined) return undefined
-  const chunks: Uint8Array[] = []
-  for await (const chunk of disk.read(path, facts.size)) chunks.push(chunk)
-  return Buffer.concat(chunks)
+  return facts && readUpTo(disk.read(path, facts.size))
 }
 
 export async function ensureDirectory(disk: Disk, path: string, mode = 0o777): Promise<void> {

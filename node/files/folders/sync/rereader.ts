@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { hashOf, readUnchanged, stampOf } from './content.ts'
 import type { Facts } from './disk.ts'
 import type { Folder } from './folder.ts'
@@ -27,7 +28,7 @@ export class Rereader {
   readonly #folder: Folder
   readonly #onChanged: (path: string) => void
   /** The file that was read longest ago comes first. */
-  readonly #recent = new Map<string, Recent>()
+  readonly #recent = new BoundedMap<string, Recent>(MAX_RECENT_FILES)
 
   constructor(folder: Folder, onChanged: (path: string) => void) {
     this.#folder = folder
@@ -43,9 +44,7 @@ export class Rereader {
     const known = this.#recent.get(path)
     const isKnown = known !== undefined && (known.isDone !== true || known.modifiedMs === modifiedMs)
     if (ageMs > RECENT_MS || (!wasRead && isKnown)) return
-    this.#recent.delete(path)
-    this.#recent.set(path, { modifiedMs, size, mayBeUnflushed: wasRead && ageMs < UNFLUSHED_MS })
-    if (this.#recent.size > MAX_RECENT_FILES) this.#recent.delete(this.#recent.keys().next().value!)
+    this.#recent.renew(path, { modifiedMs, size, mayBeUnflushed: wasRead && ageMs < UNFLUSHED_MS })
   }
 
   async readRecent(signal: AbortSignal): Promise<void> {

@@ -1,4 +1,5 @@
 /** A symbolic link is synced like a small file whose content is its target. Nothing follows the link. */
+import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import { verified } from './content.ts'
 import type { Disk, Facts } from './disk.ts'
 import type { StoredFile } from './ports.ts'
@@ -15,9 +16,7 @@ export async function createLink(
   link: StoredFile,
   content: AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  const chunks: Uint8Array[] = []
-  if (link.size <= MAX_TARGET_BYTES) for await (const chunk of verified(content, link)) chunks.push(chunk)
-  const target = Buffer.concat(chunks)
+  const target = await readUpTo(link.size <= MAX_TARGET_BYTES ? verified(content, link) : [])
   if (target.length === 0 || target.includes(0)) throw new Error('the stored link has an invalid target')
   await disk.symlink(target, path)
 }

@@ -1,4 +1,5 @@
 import { EVERYWHERE, spaceOf, type AgreedPin, type PinMove, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import type { PinStatusDocument } from '../schemas.ts'
 
 /** The part of a smaller pin takes too little room to keep other pins out. */
@@ -12,11 +13,10 @@ const UNSIZED_MS = 86_400_000
  * would otherwise go back and forth between such members for ever.
  */
 export class Refusals {
-  readonly #copies = new Map<string, { bytes: number | undefined; atMs: number }>()
+  readonly #copies = new BoundedMap<string, { bytes: number | undefined; atMs: number }>(MAX_COPIES)
 
   note({ cid, copies }: PinStatusDocument, peerId: string, atMs: number): void {
     this.#copies.set(`${cid} ${peerId}`, { bytes: copies.find(({ bytes }) => bytes !== undefined)?.bytes, atMs })
-    if (this.#copies.size > MAX_COPIES) this.#copies.delete(this.#copies.keys().next().value!)
   }
 
   has(peerId: string, cid: string): boolean {

@@ -1,6 +1,7 @@
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { parserOf } from '../../../../protocols/shared/schema-parser.ts'
-import { encodingOf } from '../../../base/storage/encoding.ts'
+import { textIn, utf8Of } from '../../../base/text/decode.ts'
+import { CR, LineSplitter } from '../../../base/text/lines.ts'
 import { importedRows } from './import-formats.ts'
 import { requirePinnable } from '../pinnable.ts'
 import { pinExportRow, type PinRefusedRow } from '../schemas.ts'
@@ -12,7 +13,6 @@ const parseRow = parserOf(pinExportRow)
 const MAX_LINE_BYTES = 16 * 1024 * 1024
 /** A longer line is not skipped, because the input may have no end. */
 const MAX_SKIPPED_BYTES = 4 * MAX_LINE_BYTES
-const [LF, CR] = [10, 13]
 
 /** Counts the entries of a list that are not pins themselves. */
 export interface LeftOut {
@@ -29,8 +29,13 @@ export async function* readPinLines(
   leftOut: LeftOut,
 ): AsyncGenerator<PinImportLine> {
   let begun: { line: number; text: string } | undefined
-  for await (const { line, text, fault } of linesOf(utf8Of(upload))) {
-    if (fault !== undefined) yield refused(line, 'E_INPUT_LINE', fault)
+  let line = 0
+  for await (const bytes of linesOf(utf8Of(upload))) {
+    line += 1
+    const text = textIn(bytes)
+    if (bytes.length > MAX_LINE_BYTES)
+      yield refused(line, 'E_INPUT_LINE', `the line is longer than ${MAX_LINE_BYTES} bytes`)
+    else if (text === undefined) yield refused(line, 'E_INPUT_LINE', 'the line is not UTF-8; save the list as UTF-8')
     else if (begun !== undefined) {
       begun.text += text
       if (begun.text.length > MAX_LINE_BYTES)
@@ -82,75 +87,17 @@ function cidOf(row: unknown): string {
   return typeof cid === 'string' ? cid.slice(0, 256) : ''
 }
 
-interface Line {
-  line: number
-  text: string
-  /** Why there is no text. */
-  fault?: string
-}
-
-/** Lines by any line end, each decoded for itself: one in another encoding does not spoil the others. */
-async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Line> {
-  let [line, last] = [1, 0]
-  let held = new HeldLine()
+/** Splits at any line end. */
+async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
+  const splitter = new LineSplitter(MAX_LINE_BYTES)
+  let last: number | undefined
   for await (const chunk of chunks) {
-    let start = 0
-    for (let at = 0; at < chunk.length; at++) {
-      const byte = chunk[at]!
-      const isHalfOfCrLf = byte === LF && last === CR
-      last = byte
-      if (byte !== LF && byte !== CR) continue
-      if (!isHalfOfCrLf) {
-        held.add(chunk.subarray(start, at))
-        yield held.end(line++)
-        held = new HeldLine()
-      }
-      start = at + 1
-    }
-    held.add(chunk.subarray(start))
-  }
-  if (held.length > 0) yield held.end(line)
-}
-
-/** The part of a line that has arrived so far. */
-class HeldLine {
-  length = 0
-  #parts: Uint8Array[] = []
-
-  add(part: Uint8Array): void {
-    this.length += part.length
-    if (this.length > MAX_SKIPPED_BYTES)
+    const text = Buffer.from(chunk).toString('latin1')
+    const unseen = last === CR ? text.replace(/^\n/, '') : text
+    last = chunk.at(-1) ?? last
+    yield* splitter.take(Buffer.from(unseen.replace(/\r\n?/g, '\n'), 'latin1'))
+    if (splitter.heldBytes > MAX_SKIPPED_BYTES)
       throw new CodedError('E_INPUT_LINE', 'a line has no end within 64 MiB', { hint: 'give one pin per line' })
-    if (this.length > MAX_LINE_BYTES) this.#parts = []
-    else if (part.length > 0) this.#parts.push(part)
   }
-
-  end(line: number): Line {
-    if (this.length > MAX_LINE_BYTES)
-      return { line, text: '', fault: `the line is longer than ${MAX_LINE_BYTES} bytes` }
-    return decoded(line, Buffer.concat(this.#parts))
-  }
-}
-
-function decoded(line: number, bytes: Uint8Array): Line {
-  try {
-    return { line, text: new TextDecoder('utf-8', { fatal: true }).decode(bytes) }
-  } catch {
-    return { line, text: '', fault: 'the line is not UTF-8: save the list as that' }
-  }
-}
-
-function toUtf8(encoding: string): (chunk: Uint8Array) => Uint8Array {
-  if (encoding === 'utf-8') return (chunk) => chunk
-  const decoder = new TextDecoder(encoding)
-  return (chunk) => Buffer.from(decoder.decode(chunk, { stream: true }))
-}
-
-/** PowerShell writes what a program prints as UTF-16. */
-export async function* utf8Of(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let decode: ((chunk: Uint8Array) => Uint8Array) | undefined
-  for await (const chunk of chunks) {
-    decode ??= toUtf8(encodingOf(chunk))
-    yield decode(chunk)
-  }
+  if (splitter.heldBytes > 0) yield splitter.end()
 }

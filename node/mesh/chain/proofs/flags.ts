@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import { readInput } from '../../../base/cli/input.ts'
 import { durationArgument } from '../../../base/cli/program.ts'
 import { printable } from '../../../base/cli/text.ts'
@@ -55,12 +56,5 @@ export async function readBounded(
   const limit = maxBytes ?? MAX_EXPORT_BYTES
   const found = await stat(file)
   if (!found.isFile() && !found.isFIFO()) throw new CodedError('E_LIGHT_FILE', `${file} is not a file`, { hint })
-  const chunks: Uint8Array[] = []
-  let size = 0
-  for await (const chunk of readInput(file, signal)) {
-    chunks.push(chunk)
-    size += chunk.byteLength
-    if (size > limit) break
-  }
-  return new Uint8Array(Buffer.concat(chunks, Math.min(size, limit + 1)))
+  return new Uint8Array((await readUpTo(readInput(file, signal), limit)).subarray(0, limit + 1))
 }

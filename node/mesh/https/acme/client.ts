@@ -4,7 +4,9 @@ import { z } from 'zod'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
-import { readUpTo, reasonOf, retryAfterMs, sendRequest, wordsIn } from '../../../base/http/outgoing.ts'
+import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
+import { jsonIn } from '../../../../protocols/shared/json-in.ts'
+import { reasonOf, retryAfterMs, sendRequest, wordsIn } from '../../../base/http/outgoing.ts'
 import { MAX_REASON, outage, problemSchema, Refusal, wordsOf, type Answered } from './problems.ts'
 
 const REQUEST_MS = 30_000
@@ -37,14 +39,6 @@ export interface Answer {
 }
 
 const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
-}
 
 /** One conversation with an authority. Its methods throw E_ACME_UNREACHABLE or a `Refusal`. */
 export class AcmeClient {
@@ -118,7 +112,7 @@ export class AcmeClient {
   }
 
   read<T>(schema: z.ZodType<T>, { text }: Answer): T {
-    const { data } = schema.safeParse(parseJson(text))
+    const { data } = schema.safeParse(jsonIn(text))
     if (data === undefined) throw outage(this.#url, 'what it sends is not ACME')
     return data
   }
@@ -138,7 +132,7 @@ export class AcmeClient {
     const answer = { text, location: headers.location, retryAfterMs: retryAfterMs(response) }
     this.#pauseMs = answer.retryAfterMs ?? 0
     if (statusCode < 300) return answer
-    const problem = problemSchema.safeParse(parseJson(text)).data
+    const problem = problemSchema.safeParse(jsonIn(text)).data
     const links = [...String(headers['link']).matchAll(/<([^>]*)>\s*;\s*rel="?(?:help|terms-of-service)/g)]
     const said = problem ?? { type: '', detail: '' }
     // A proxy in front of the authority answers in a form of its own.

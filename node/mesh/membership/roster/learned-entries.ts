@@ -3,6 +3,7 @@ import { rightSchema, roleSchema } from '../../../../protocols/admission/index.t
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { Semaphores } from '../../../../protocols/shared/semaphore.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import type { LedgerStore } from '../ticket-ledger.ts'
 
 const KEY = 'roster/learned'
@@ -64,7 +65,7 @@ export class LearnedEntries {
   /** The unanswered questions, by member. */
   readonly #open = new Semaphores(MAX_OPEN_QUESTIONS)
   /** By `CELL/PEER`, oldest first. */
-  #kept = new Map<string, Kept>()
+  readonly #kept = new BoundedMap<string, Kept>(MAX_LEARNED)
   #loading: Promise<void> | undefined
 
   constructor(init: LearnedEntriesInit) {
@@ -73,7 +74,7 @@ export class LearnedEntries {
 
   load(): Promise<void> {
     return (this.#loading ??= this.#init.store.get(KEY).then((bytes) => {
-      this.#kept = new Map(bytes && codec.decode(bytes))
+      for (const [key, kept] of bytes ? codec.decode(bytes) : []) this.#kept.set(key, kept)
     }))
   }
 
@@ -172,7 +173,6 @@ export class LearnedEntries {
     if (isKnown && (before?.witness === undefined || entry?.witness !== undefined)) return false
     this.#kept.delete(key)
     if (entry !== undefined) this.#kept.set(key, entry)
-    if (this.#kept.size > MAX_LEARNED) this.#kept.delete(this.#kept.keys().next().value!)
     return true
   }
 

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { MAX_RENAMED } from '../../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../../protocols/admission/index.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import type { LedgerStore } from '../ticket-ledger.ts'
 
 const KEY = 'roster/names'
@@ -19,7 +20,7 @@ const codec = defineCodec('member names', MAX_CELLS * MAX_RENAMED * 320, z.array
 /** The names that cells have given their members in place of those in the certificates. */
 export class MemberNames {
   readonly #store: LedgerStore
-  readonly #cells = new Map<string, { version: NamesVersion; names: Map<string, string> }>()
+  readonly #cells = new BoundedMap<string, { version: NamesVersion; names: Map<string, string> }>(MAX_CELLS)
 
   constructor(store: LedgerStore) {
     this.#store = store
@@ -53,9 +54,7 @@ export class MemberNames {
 
   /** The names take effect at once. @returns a promise that resolves when they are stored */
   async set(cell: string, version: NamesVersion, names: Names): Promise<void> {
-    this.#cells.delete(cell)
-    this.#cells.set(cell, { version, names: new Map(names) })
-    if (this.#cells.size > MAX_CELLS) this.#cells.delete(this.#cells.keys().next().value!)
+    this.#cells.renew(cell, { version, names: new Map(names) })
     await this.#store.put(
       KEY,
       codec.encode([...this.#cells].map(([one, kept]) => [one, kept.version, [...kept.names]])),

@@ -1,4 +1,5 @@
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import type { Service } from '../../../base/host/service.ts'
 
 /** Dials under way at once, and authors remembered as tried. */
@@ -19,7 +20,7 @@ export interface AuthorLookup extends Service {
  * therefore dialled once, through the DHT. Admission shows the certificate, and the connection may then close.
  */
 export function createAuthorLookup(connect: (peerId: string, signal: AbortSignal) => Promise<unknown>): AuthorLookup {
-  const triedAt = new Map<string, number>()
+  const triedAt = new BoundedMap<string, number>(MAX_REMEMBERED)
   const abort = new AbortController()
   let dialling = 0
 
@@ -28,10 +29,7 @@ export function createAuthorLookup(connect: (peerId: string, signal: AbortSignal
     const last = triedAt.get(peerId)
     if (abort.signal.aborted || dialling >= MAX_DIALS) return
     if (last !== undefined && now - last < RETRY_AFTER_MS) return
-    triedAt.delete(peerId)
-    triedAt.set(peerId, now)
-    const oldest = triedAt.keys().next().value
-    if (triedAt.size > MAX_REMEMBERED && oldest !== undefined) triedAt.delete(oldest)
+    triedAt.renew(peerId, now)
     dialling++
     const signal = anySignal([abort.signal, AbortSignal.timeout(DIAL_TIMEOUT_MS)])
     void Promise.resolve()

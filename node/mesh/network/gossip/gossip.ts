@@ -7,8 +7,6 @@ import { AuthorBudget } from './author-budget.ts'
 import { AddressRangeSet, type AddressRanges } from '../addresses/address-range.ts'
 import { forwardSparingly } from './forwarding.ts'
 import { numbered } from '../patches/gossip-numbering.ts'
-import { shareWakeUps } from '../patches/gossip-timers.ts'
-import type { Scheduled } from '../../../base/host/task.ts'
 import { LOW_POWER_SLOWDOWN } from '../limits.ts'
 import type { ReplayWindow } from './replay-window.ts'
 import type { GossipMessage, TopicSpec } from '../types.ts'
@@ -56,7 +54,7 @@ export const RPC_LIMITS = {
   maxPeerInfos: 16,
 }
 
-export interface GossipInit extends Scheduled {
+export interface GossipInit {
   topics: TopicSpec[]
   trusted: AddressRanges
   isLowPower?: boolean | undefined
@@ -70,7 +68,7 @@ export function gossipService(init: GossipInit): (components: GossipSubComponent
   const create = configuredGossip(init, tickMs)
   return (components) => {
     const pubsub = init.nextSequence ? numbered(create, components, init.nextSequence) : create(components)
-    return forwardSparingly(shareWakeUps(pubsub, init, tickMs), init.topics)
+    return forwardSparingly(pubsub, init.topics)
   }
 }
 

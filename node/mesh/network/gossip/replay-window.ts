@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 
 /** Messages of one author that may overtake each other. */
 const WIDTH = 64n
@@ -26,7 +27,7 @@ const windowsCodec = defineCodec(
  * is a sliding window as in RFC 4303 §3.4.3: numbers below it count as seen.
  */
 export class ReplayWindow {
-  readonly #windows = new Map<string, Window>()
+  readonly #windows = new BoundedMap<string, Window>(MAX_AUTHORS)
 
   /**
    * Marks a number as seen.
@@ -38,12 +39,10 @@ export class ReplayWindow {
     const window = this.#windows.get(author)
     if (window === undefined || window.max > horizon) {
       this.#windows.set(author, { max: sequence, seen: 1n })
-      if (this.#windows.size > MAX_AUTHORS) this.#forgetFirst()
       return true
     }
     // The author silent for longest is the first to be forgotten, so nobody is pushed out by inventing others.
-    this.#windows.delete(author)
-    this.#windows.set(author, window)
+    this.#windows.renew(author, window)
     const ahead = sequence - window.max
     // Check before shifting, because a peer controls the width of the shift.
     if (-ahead >= WIDTH) return false
@@ -68,10 +67,5 @@ export class ReplayWindow {
     for (const [author, max, seen] of windowsCodec.decode(bytes)) {
       this.#windows.set(author, { max: BigInt(max), seen: BigInt(seen) })
     }
-  }
-
-  #forgetFirst(): void {
-    const first = this.#windows.keys().next()
-    if (first.done !== true) this.#windows.delete(first.value)
   }
 }

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import { MAX_ADDRESSES_PER_PEER, MAX_ADDRESS_BYTES } from '../limits.ts'
 
@@ -36,7 +37,7 @@ const peersCodec = defineCodec<GoodPeer[]>(
 export class PeerMemory {
   readonly #store: Pick<Sublevel, 'get' | 'put'>
   readonly #now: () => number
-  readonly #peers = new Map<string, GoodPeer>()
+  readonly #peers = new BoundedMap<string, GoodPeer>(MAX_GOOD_PEERS)
   #savedAt = -Infinity
   #hasChanged = false
 
@@ -60,10 +61,7 @@ export class PeerMemory {
     const known = this.#peers.get(peer.peerId)?.addresses
     const addresses = (peer.addresses.length > 0 ? peer.addresses : (known ?? [])).slice(0, MAX_ADDRESSES_PER_PEER)
     this.#hasChanged ||= known?.join() !== addresses.join()
-    this.#peers.delete(peer.peerId)
-    this.#peers.set(peer.peerId, { ...peer, addresses })
-    const oldest = this.#peers.keys().next()
-    if (this.#peers.size > MAX_GOOD_PEERS && oldest.done !== true) this.#peers.delete(oldest.value)
+    this.#peers.renew(peer.peerId, { ...peer, addresses })
   }
 
   forget(peerId: string): void {

@@ -1,4 +1,5 @@
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { BAN_MS, MAX_BAN_MS, MAX_LEDGER_ENTRIES, SCORE_HALF_LIFE_MS } from '../limits.ts'
 
 /** Times are Unix milliseconds. */
@@ -21,8 +22,8 @@ interface Entry {
  * time as an input; `ban-store.ts` keeps the bans on disk.
  */
 export class PeerScores {
-  readonly #entries = new Map<string, Entry>()
-  readonly #bans = new Map<string, Ban>()
+  readonly #entries = new BoundedMap<string, Entry>(MAX_LEDGER_ENTRIES)
+  readonly #bans = new BoundedMap<string, Ban>(MAX_LEDGER_ENTRIES)
   readonly #now: () => number
 
   constructor(now: () => number, bans: Iterable<Ban> = []) {
@@ -48,8 +49,7 @@ export class PeerScores {
     const times = (this.#bans.get(peerId)?.times ?? 0) + 1
     const until = now + backoffMs(times - 1, BAN_MS, MAX_BAN_MS)
     const ban: Ban = { peerId, until, times, ...(owner === undefined ? {} : { owner }) }
-    this.#bans.delete(peerId)
-    this.#bans.set(peerId, ban)
+    this.#bans.renew(peerId, ban)
     this.#entries.delete(peerId)
     this.#forgetOldBans(now)
     return ban
@@ -73,18 +73,10 @@ export class PeerScores {
   }
 
   #set(peerId: string, points: number): void {
-    this.#entries.delete(peerId)
-    this.#entries.set(peerId, { points, atMs: this.#now() })
-    if (this.#entries.size > MAX_LEDGER_ENTRIES) dropFirst(this.#entries)
+    this.#entries.renew(peerId, { points, atMs: this.#now() })
   }
 
   #forgetOldBans(now: number): void {
     for (const { peerId, until } of this.#bans.values()) if (until + MAX_BAN_MS < now) this.#bans.delete(peerId)
-    if (this.#bans.size > MAX_LEDGER_ENTRIES) dropFirst(this.#bans)
   }
-}
-
-function dropFirst(map: Map<string, unknown>): void {
-  const first = map.keys().next()
-  if (first.done !== true) map.delete(first.value)
 }

@@ -1,4 +1,5 @@
 import type { Connection, Libp2p } from '@libp2p/interface'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
 import { countTraffic } from '../patches/connection-parts.ts'
 
@@ -14,7 +15,7 @@ export interface Traffic {
 
 /** Counts the bytes of all connections to each peer since the node started, without those of the encryption. */
 export class PeerTraffic {
-  readonly #peers = new Map<string, Traffic>()
+  readonly #peers = new BoundedMap<string, Traffic>(MAX_PEERS)
 
   attach(libp2p: Pick<Libp2p, 'addEventListener'>): void {
     libp2p.addEventListener('connection:open', ({ detail }) => this.#count(detail))
@@ -28,9 +29,7 @@ export class PeerTraffic {
     const peerId = connection.remotePeer.toString()
     const traffic = this.#peers.get(peerId) ?? { receivedBytes: 0, sentBytes: 0, heardAt: 0 }
     traffic.heardAt = machineTime()
-    this.#peers.delete(peerId)
-    this.#peers.set(peerId, traffic)
-    if (this.#peers.size > MAX_PEERS) this.#peers.delete(this.#peers.keys().next().value!)
+    this.#peers.renew(peerId, traffic)
     countTraffic(connection, {
       received(bytes) {
         traffic.receivedBytes += bytes

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import type { EventLog } from '../../../base/host/events.ts'
 import { ERRORS } from '../../../base/host/errors.ts'
 import { countingLog, type CountingLog } from '../../../base/telemetry/counting-log.ts'
@@ -24,7 +25,7 @@ const WARNED = new Set(['E_ADMISSION_UNAVAILABLE', 'E_VERSION_UNSUPPORTED'])
  * learn why no peer talks to it.
  */
 export class Refusals {
-  readonly #kept = new Map<string, Refusal & { at: number }>()
+  readonly #kept = new BoundedMap<string, Refusal & { at: number }>(MAX_KEPT)
   readonly #count: (refusal: Refusal) => void
   readonly #events: EventLog
   readonly #log: CountingLog
@@ -47,10 +48,7 @@ export class Refusals {
     if (refusal.side === 'local') return this.#logOwn(refusal, cause)
     this.#log(`${refusal.peerId} ${refusal.code}`, 'warn', 'a peer refused this node', { ...refusal })
     const key = refusal.peerId ?? ''
-    this.#kept.delete(key)
-    this.#kept.set(key, { ...refusal, at: performance.now() })
-    const oldest = this.#kept.keys().next().value
-    if (this.#kept.size > MAX_KEPT && oldest !== undefined) this.#kept.delete(oldest)
+    this.#kept.renew(key, { ...refusal, at: performance.now() })
   }
 
   #logOwn({ peerId, code, message }: Refusal, reason = message): void {

@@ -1,9 +1,9 @@
 // The message of web push: its encryption (RFC 8291) and the proof of its sender (VAPID, RFC 8292).
-import { createCipheriv, createECDH, createPrivateKey, hkdfSync, randomBytes, sign, type ECDH } from 'node:crypto'
+import { createECDH, createPrivateKey, randomBytes, sign, type ECDH } from 'node:crypto'
+// @ts-expect-error The library has no types.
+import ece from 'http_ece'
 import type { Subscription } from './schemas.ts'
 
-const RECORD_BYTES = 4096
-const LAST_RECORD = Buffer.of(2)
 /** A push service refuses a token that lasts longer than a day, and its clock may differ from ours. */
 const TOKEN_S = 43_200
 /** Some push services require a contact. A cell has none, so this address is at the domain for examples. */
@@ -20,20 +20,11 @@ export function keyPair(secret?: Uint8Array): ECDH {
 /** Returns the body of a request. The salt and the sender's key must be new for each message. */
 export function encrypt(
   { p256dh, auth }: Omit<Subscription, 'endpoint'>,
-  plaintext: Uint8Array,
+  plaintext: Buffer,
   salt: Uint8Array = randomBytes(16),
   sender: ECDH = keyPair(),
 ): Buffer {
-  const [theirs, ours] = [Buffer.from(p256dh, 'base64url'), sender.getPublicKey()]
-  const info = Buffer.concat([Buffer.from('WebPush: info\0'), theirs, ours])
-  const secret = Buffer.from(hkdfSync('sha256', sender.computeSecret(theirs), Buffer.from(auth, 'base64url'), info, 32))
-  const derive = (label: string, length: number): Buffer =>
-    Buffer.from(hkdfSync('sha256', secret, salt, `Content-Encoding: ${label}\0`, length))
-  const cipher = createCipheriv('aes-128-gcm', derive('aes128gcm', 16), derive('nonce', 12))
-  const sizes = Buffer.of(0, 0, 0, 0, ours.length)
-  sizes.writeUInt32BE(RECORD_BYTES)
-  const record = [cipher.update(plaintext), cipher.update(LAST_RECORD), cipher.final(), cipher.getAuthTag()]
-  return Buffer.concat([salt, sizes, ours, ...record])
+  return ece.encrypt(plaintext, { version: 'aes128gcm', dh: p256dh, authSecret: auth, privateKey: sender, salt })
 }
 
 /** Apple asks senders to make a new token at most once an hour. */

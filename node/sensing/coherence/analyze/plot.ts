@@ -1,3 +1,5 @@
+import { styled } from '../../../base/cli/io.ts'
+
 /** One point of a curve of |T|² over time. */
 export interface PlotPoint {
   /** seconds, not decreasing */
@@ -36,15 +38,14 @@ export function terminalPlot(points: readonly PlotPoint[], options: PlotOptions)
   const columns = Math.max(10, width - AXIS)
   const cells = brailleCells(points, columns)
   const thresholdRow = Math.min(ROWS - 1, Math.floor((1 - threshold) * ROWS))
-  const [green, dim, plain] = colour ? ['\u001b[32m', '\u001b[2m', '\u001b[0m'] : ['', '', '']
   const drawn = cells.map((row, at) => {
     const empty = at === thresholdRow ? '╌' : ' '
     const text = Array.from(row, (bits) => (bits === 0 ? empty : String.fromCodePoint(0x2800 + bits))).join('')
-    return `${dim}${label(at, thresholdRow, threshold)}┤${plain}${green}${text.trimEnd()}${plain}`
+    return styled(colour, 'dim', `${label(at, thresholdRow, threshold)}┤`) + styled(colour, 'green', text.trimEnd())
   })
   const last = points.at(-1)?.time ?? 0
   const [from, to] = [formatTime(points[0]?.time ?? 0), formatTime(last)]
-  const base = `${' '.repeat(AXIS - 1)}${dim}└${'─'.repeat(columns)}${plain}`
+  const base = ' '.repeat(AXIS - 1) + styled(colour, 'dim', `└${'─'.repeat(columns)}`)
   const scale = `${' '.repeat(AXIS)}${from}${to.padStart(Math.max(1, columns - from.length))}`
   return `${[title, ...drawn, base, scale].join('\n')}\n`
 }

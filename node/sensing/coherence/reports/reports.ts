@@ -1,5 +1,6 @@
 import type { Member } from '../../../../protocols/admission/index.ts'
 import { isMeanOfHalves, type PhaseReport } from '../../../../protocols/phase/index.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import type { GlobalCoherence, ReportRow } from '../schemas.ts'
 import { CutOff, type Contact } from '../cut-off.ts'
 import { dequantise, falseAlarm, syncFalseAlarm } from '../../phase/index.ts'
@@ -34,7 +35,7 @@ interface Heard extends Pick<NamedSite, 't' | 'isLight' | 'isCollapsed' | 'nEffM
 export class ReportPool {
   /** The mesh's value comes from these (docs/internals/coherence.md P7, P8, P11). */
   readonly summaries: SummaryView
-  readonly #entries = new Map<string, Entry>()
+  readonly #entries = new BoundedMap<string, Entry>(MAX_AUTHORS)
   readonly #init: ReportPoolInit
   readonly #cutOff: CutOff
 
@@ -57,13 +58,10 @@ export class ReportPool {
   put(peerId: string, report: PhaseReport): boolean {
     const last = this.#entries.get(peerId)
     if (last !== undefined && last.report.seq > report.seq) return false
-    this.#entries.delete(peerId)
-    this.#entries.set(peerId, {
+    this.#entries.renew(peerId, {
       report: last?.report.seq === report.seq ? last.report : report,
       receivedAt: this.#init.now(),
     })
-    const oldest = this.#entries.keys().next().value
-    if (this.#entries.size > MAX_AUTHORS && oldest !== undefined) this.#entries.delete(oldest)
     return true
   }
 

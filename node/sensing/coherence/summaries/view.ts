@@ -3,6 +3,7 @@ import { countSites, sweptAgreement, type WeightedSite } from '../../../../conse
 import { sitesIn, type SignedSummary, type SiteName } from '../../../../consensus/chain/summaries/summary.ts'
 import type { ComplexQ30, EpochHeader, MeshState, Reference } from '../../../../consensus/chain/types.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { decide, dequantise, weightedSum, globalFalseAlarm } from '../../phase/index.ts'
 import type { CellRow, GlobalCoherence } from '../schemas.ts'
 
@@ -46,7 +47,7 @@ export class SummaryView {
   readonly #init: SummaryViewInit
   readonly #cells = new Map<string, Timed & { summary: SignedSummary }>()
   /** By cell and peer id, so that no cell can replace what another has said. */
-  readonly #named = new Map<string, NamedSite>()
+  readonly #named = new BoundedMap<string, NamedSite>(MAX_NAMED)
   /** The result of `#claimants`, until the next summary. */
   #claims: ReadonlyMap<string, ReadonlySet<string>> | undefined
   /** The last final header, on a node that reads the chain instead of gossip. */
@@ -106,9 +107,7 @@ export class SummaryView {
     for (const { name, t, omega } of summary.names.length === 0 ? [] : sitesIn(summary)) {
       const peerId = peerIdOf(name!.author)
       const key = `${summary.cell}/${peerId}`
-      this.#named.delete(key)
-      this.#named.set(key, { ...name!, ...timed, peerId, summary, t, omega })
-      if (this.#named.size > MAX_NAMED) this.#named.delete(this.#named.keys().next().value!)
+      this.#named.renew(key, { ...name!, ...timed, peerId, summary, t, omega })
     }
   }
 

@@ -1,8 +1,9 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { decoded } from './encoding.ts'
-import { CR, LF } from './lines.ts'
+import { isObject } from '../../../../protocols/shared/is-object.ts'
+import { jsonIn } from '../../../../protocols/shared/json-in.ts'
+import { CR, LF } from '../../../base/text/lines.ts'
+import { fieldsOf, type Separator } from '../../../base/text/csv.ts'
 import { excerpt, type NumberReader } from './numbers.ts'
-import { fieldsOf, type Separator } from './quotes.ts'
 import { SKIP_BAD } from './remedies.ts'
 
 /** Gives access to the cells of one row at a time. */
@@ -25,7 +26,7 @@ export interface Cells {
   number(column: number): number
 }
 
-const [SPACE, QUOTE, COLON, BACKTICK, ASCII] = [32, 34, 58, 96, 127]
+const [SPACE, QUOTE, COLON, BACKTICK] = [32, 34, 58, 96]
 const [SLASH, LESS, EQUALS, BRACKET] = [47, 60, 61, 91]
 /** `-`, `.`, digits and letters: others may begin an empty row or a remark. */
 const PLAIN_START = 45
@@ -42,7 +43,6 @@ export class CsvCells implements Cells {
   /** where each field of a plain row begins, and one after the last */
   readonly #starts: Int32Array
   #count = 0
-  #isAscii = true
 
   constructor(separator: Separator, names: readonly string[], numbers: NumberReader) {
     this.#separator = separator
@@ -63,7 +63,6 @@ export class CsvCells implements Cells {
     let count = 1
     let at = from
     starts[0] = from
-    this.#isAscii = true
     for (let found = first; found !== LF; found = bytes[++at]!) {
       // Digits, and what stands between them.
       if (found >= PLAIN_START && found <= COLON) continue
@@ -71,7 +70,6 @@ export class CsvCells implements Cells {
         if (count === starts.length - 1) return -1
         starts[count++] = at + 1
       } else if (found === QUOTE || (found === CR && bytes[at + 1] !== LF)) return -1
-      else if (found > ASCII) this.#isAscii = false
     }
     starts[count] = at + 1
     this.#fields = undefined
@@ -92,7 +90,7 @@ export class CsvCells implements Cells {
     if (this.#fields !== undefined) return this.#fields[column] ?? ''
     if (column >= this.#count) return ''
     const [from, to] = [this.#starts[column]!, this.#starts[column + 1]! - 1]
-    return this.#isAscii ? this.#bytes.toString('latin1', from, to) : decoded(this.#bytes.subarray(from, to)).text
+    return this.#bytes.toString('utf8', from, to)
   }
 
   isEmpty(column: number): boolean {
@@ -141,7 +139,7 @@ export class JsonCells implements Cells {
   openPlain(bytes: Buffer, from: number): number {
     if (bytes !== this.#bytes) {
       this.#bytes = bytes
-      this.#text = decoded(bytes).text
+      this.#text = bytes.toString()
     }
     // Offsets in the text equal offsets in the bytes only for ASCII.
     if (this.#text.length !== bytes.length) return -1
@@ -191,10 +189,6 @@ export function parseObject(line: string): Record<string, unknown> {
 }
 
 function objectIn(line: string): Record<string, unknown> | undefined {
-  try {
-    const row: unknown = JSON.parse(line)
-    return row !== null && typeof row === 'object' && !Array.isArray(row) ? (row as Record<string, unknown>) : undefined
-  } catch {
-    return undefined
-  }
+  const row = jsonIn(line)
+  return isObject(row) ? row : undefined
 }

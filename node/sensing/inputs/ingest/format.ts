@@ -1,10 +1,11 @@
 import { CodedError, orUndefined } from '../../../../protocols/shared/errors.ts'
+import { fieldsOf, type Separator } from '../../../base/text/csv.ts'
 import { type Cells, CsvCells, JsonCells, parseObject } from './cells.ts'
 import type { TimeColumns } from './date-parts.ts'
 import { MAX_IMPORTED_CHARS } from './lines.ts'
 import { BOOLEAN, type NumberReader } from './numbers.ts'
 import { placedAt, tooLong } from './placed.ts'
-import { fieldsOf, type Row, type Separator } from './quotes.ts'
+import type { Row } from './quotes.ts'
 import { findTimeColumns, isDated, namedTimeColumns, type Sample } from './time-columns.ts'
 
 /** Which columns to read, by name or by number from 1. */

@@ -1,12 +1,13 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { narrowed } from './encoding.ts'
+import { utf8Of } from '../../../base/text/decode.ts'
+import { CR, LF } from '../../../base/text/lines.ts'
+import { refuseNoText } from './not-text.ts'
 
 export const MAX_LINE_CHARS = 64 * 1024
 /** A table that is imported may have documents or images in the columns that are not read. */
 export const MAX_IMPORTED_CHARS = 2 ** 22
 /** A file is given up when a line that is being skipped has not ended after this many bytes. */
 const MAX_SKIPPED_BYTES = 67_108_864
-export const [LF, CR] = [10, 13]
 
 /** Consecutive lines, each with its line feed. */
 export interface LineBytes {
@@ -31,7 +32,11 @@ export function lineBytes(
     // A character has four bytes at most.
     const cutter = new Cutter(4 * maxChars)
     let isWide = false
-    for await (const chunk of narrowed(source, () => void (isWide = true))) {
+    const onStart = (bytes: Buffer, encoding: string): void => {
+      refuseNoText(bytes)
+      isWide = encoding !== 'utf-8'
+    }
+    for await (const chunk of utf8Of(source, onStart)) {
       const whole = cutter.take(chunk)
       if (whole !== undefined) yield { ...whole, isWide }
       if (!isLive && cutter.heldBytes > MAX_SKIPPED_BYTES)

@@ -1,5 +1,5 @@
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { NUMBER } from '../../../base/storage/csv.ts'
+import { NUMBER } from '../../../base/text/csv.ts'
 
 /** The common markers for a missing value. */
 const MISSING = [

@@ -1,35 +1,10 @@
-import { closingQuote, fieldAt } from '../../../base/storage/csv.ts'
+import { closingQuote } from '../../../base/text/csv.ts'
 import { MAX_IMPORTED_CHARS, MAX_LINE_CHARS } from './lines.ts'
 
 /** A row of a file with the number of its first line; null for one that was too long. */
 export interface Row {
   readonly line: number
   readonly text: string | null
-}
-
-export type Separator = ',' | ';' | '\t' | '|' | ' '
-
-/**
- * Fields of a row, quoted as in RFC 4180. The separator ' ' stands for any white space.
- *
- * @returns undefined when a quote is not closed, or closed in the middle of a field
- */
-export function fieldsOf(text: string, separator: Separator): string[] | undefined {
-  if (separator === ' ') return spacedFields(text)
-  if (!text.includes('"')) return text.split(separator)
-  const fields: string[] = []
-  for (let at = 0; at <= text.length;) {
-    const field = fieldAt(text, at, separator, /^ *"/)
-    if (field === undefined || /[^ ]/.test(field.stray)) return undefined
-    fields.push(field.value)
-    at = field.end + 1
-  }
-  return fields
-}
-
-function spacedFields(text: string): string[] {
-  const fields = text.trim().match(/"[^"]*"|\S+/g) ?? ['']
-  return fields.map((field) => /^"(.*)"$/s.exec(field)?.[1] ?? field)
 }
 
 const MAX_JOINED_LINES = 20

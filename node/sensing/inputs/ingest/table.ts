@@ -1,9 +1,11 @@
+import { isUtf8 } from 'node:buffer'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { decoded, type Encoding } from './encoding.ts'
+import { SAVE_AS_UTF8 } from '../../../base/text/decode.ts'
+import { CR, LF } from '../../../base/text/lines.ts'
 import type { Cells } from './cells.ts'
 import type { HeaderMemory } from './events.ts'
 import { findFormat, isFilled, isPart, type Format, type Wanted } from './format.ts'
-import { type LineBytes, CR, LF } from './lines.ts'
+import type { LineBytes } from './lines.ts'
 import { MarkerRows } from './markers.ts'
 import { excerpt, NumberReader } from './numbers.ts'
 import { placedAt, tooLong } from './placed.ts'
@@ -67,6 +69,7 @@ const LATE_ROWS = 5
 const TELLING_ROWS = 100
 /** A file whose newest row comes first is held in memory. */
 const MAX_REVERSED_CHARS = 2 ** 26
+const UTF8 = new TextDecoder()
 
 /**
  * Reads columns of a recording, whatever writes it: CSV of many kinds, or NDJSON.
@@ -81,7 +84,7 @@ export class TableReader {
   readonly #numbers: NumberReader
   readonly #times: TimeReader
   readonly #sentinels: Sentinels[] = []
-  #encoding: Encoding = 'UTF-8'
+  #encoding = 'UTF-8'
   /** number of the last line */
   #line = 0
   /** rows that wait until it is known how to read them */
@@ -123,12 +126,22 @@ export class TableReader {
 
   take({ bytes, isCut, isWide }: LineBytes): void {
     if (isWide) this.#encoding = 'UTF-16'
+    // Noise on a sensor's line spoils only its own cells, but an import would keep the misread names.
+    const mustCheck = (this.#options.onBadSample !== 'invalid' || this.#options.keepsTimes) && !isUtf8(bytes)
     for (let from = 0, to = 0; from < bytes.length; from = to + 1) {
+      if (mustCheck && !(isCut && from === 0) && !isUtf8(bytes.subarray(from, bytes.indexOf(LF, from))))
+        throw placedAt(
+          this.#line + 1,
+          new CodedError('E_INPUT_SYNTAX', 'the text is not UTF-8', { hint: SAVE_AS_UTF8 }),
+        )
       to = isCut && from === 0 ? -1 : this.#plain(bytes, from)
       if (to >= 0) continue
       to = bytes.indexOf(LF, from)
       if (isCut && from === 0) this.#join(null)
-      else for (const text of this.#decoded(bytes.subarray(from, to)).split('\r')) this.#join(text)
+      else {
+        const line = UTF8.decode(bytes.subarray(from, bytes[to - 1] === CR ? to - 1 : to))
+        for (const text of line.split('\r')) this.#join(text)
+      }
     }
     if (this.#format === undefined && this.#waitingChars >= this.#openAt) this.#open(false)
     if (this.#isDescending && this.#waitingChars > MAX_REVERSED_CHARS)
@@ -147,12 +160,6 @@ export class TableReader {
     this.#line += 1
     if (to > from) this.#row(format!, this.#line)
     return to
-  }
-
-  #decoded(bytes: Buffer): string {
-    const { text, encoding } = decoded(bytes.at(-1) === CR ? bytes.subarray(0, -1) : bytes)
-    if (encoding !== 'UTF-8') this.#encoding = encoding
-    return text
   }
 
   /** Called at the end of the input. */

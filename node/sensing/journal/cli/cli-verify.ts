@@ -2,6 +2,7 @@ import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import { createClient, type Client } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { examples, listArgument } from '../../../base/cli/program.ts'
@@ -99,14 +100,12 @@ async function kindOf(what: string): Promise<'file' | 'directory' | 'node'> {
 /** Reads the files of a journal that a node holds: its own, or a copy. */
 function filesOfNode(client: Client, peer: string): ReadFile {
   return async (path) => {
-    const chunks: Uint8Array[] = []
     try {
-      for await (const chunk of client.bytes(readTlog, { rest: `${peer}/${path}` })) chunks.push(chunk)
+      return await readUpTo(client.bytes(readTlog, { rest: `${peer}/${path}` }))
     } catch (error) {
       if (codeOf(error) === 'E_JOURNAL_EMPTY') return undefined
       throw error
     }
-    return Buffer.concat(chunks)
   }
 }
 

@@ -3,9 +3,8 @@
  * A segment may come from a hostile peer, and a general reader allocates whatever a page header asks for. So the library
  * reads only the footer and the headers, and this file decodes the pages.
  */
-import type { FileMetaData, RowGroup } from 'hyparquet'
+import { parquetMetadata, type FileMetaData, type RowGroup } from 'hyparquet'
 import { parquetHeader } from 'hyparquet/src/column.js'
-import { parquetMetadata } from 'hyparquet/src/metadata.js'
 import { concatBytes } from '../../../../consensus/light/bytes.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'

@@ -1,6 +1,7 @@
 import { promisify } from 'node:util'
 import { gunzip } from 'node:zlib'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import { errorBody, kindOf } from '../../../base/host/errors.ts'
 import { awaitMeshTime } from '../../../base/host/mesh-time.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -187,14 +188,9 @@ async function readBody({ header, upload }: WriteCall): Promise<string> {
   if (encoding !== 'gzip' && encoding !== 'identity')
     throw new CodedError('E_CONTENT_TYPE', 'the only content encoding that is accepted is gzip')
   if (Number(header('content-length') ?? 0) > MAX_BODY_BYTES) throw tooLarge()
-  const chunks: Uint8Array[] = []
-  let length = 0
-  for await (const chunk of upload()) {
-    if ((length += chunk.length) > MAX_BODY_BYTES) throw tooLarge()
-    chunks.push(chunk)
-  }
-  const body = Buffer.concat(chunks)
-  if (encoding === 'identity' || length === 0) return body.toString()
+  const body = await readUpTo(upload(), MAX_BODY_BYTES)
+  if (body.length > MAX_BODY_BYTES) throw tooLarge()
+  if (encoding === 'identity' || body.length === 0) return body.toString()
   try {
     return (await promisify(gunzip)(body, { maxOutputLength: MAX_BODY_BYTES })).toString()
   } catch (cause) {

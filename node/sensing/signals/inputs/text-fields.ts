@@ -1,6 +1,7 @@
 // One text does not show what it means: "off" may be a state of a switch or a mode beside "heat", and "996245" may be a
 // number or a colour. So the name of the field and its earlier texts decide.
 import { hash } from 'node:crypto'
+import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { numberOf } from './json.ts'
 import type { Learned } from '../learned.ts'
 import { quoted } from './line-protocol.ts'
@@ -25,14 +26,10 @@ const CODE_NAME = /(?:colou?r\d?|rgbw{0,2}|hex)(?:\/state|\/set)?$/i
 const NO_MODE =
   /^(?:true|false|toggle|blink(?:off)?|hold|o(?:n|ff)line|un(?:available|known|defined)|none|null|error)$/i
 
-function remember<T>(seen: Map<string, T>, key: string, value: T): void {
-  if (seen.set(key, value).size > MAX_SEEN) seen.delete(seen.keys().next().value!)
-}
-
 export class TextFields {
   readonly #learned: Learned
-  readonly #seen = new Map<string, TextKind>()
-  readonly #decimals = new Map<string, { run: number; last: number }>()
+  readonly #seen = new BoundedMap<string, TextKind>(MAX_SEEN)
+  readonly #decimals = new BoundedMap<string, { run: number; last: number }>(MAX_SEEN)
 
   constructor(learned: Learned) {
     this.#learned = learned
@@ -65,14 +62,14 @@ export class TextFields {
   #readDigits(key: string, text: string, value: number): number | string {
     const { run: before = 0, last } = this.#decimals.get(key) ?? {}
     const run = Number.isNaN(value) ? (before >= DECIMALS ? 0 : -DECIMALS) : before + Number(value !== last)
-    remember(this.#decimals, key, { run, last: value })
+    this.#decimals.set(key, { run, last: value })
     if (Number.isNaN(value)) return run < 0 ? NaN : `${quoted(text)} is not a number`
     return run < 0 ? `${quoted(text)} is not taken for a number, because the field also holds hexadecimal codes` : value
   }
 
   /** Only the kinds that are likely to matter after a restart are stored. */
   #note(key: string, kind: TextKind, matters: boolean): void {
-    remember(this.#seen, key, kind)
+    this.#seen.set(key, kind)
     const { textKinds = {} } = this.#learned.facts
     if (matters && textKinds[key] !== kind && (key in textKinds || Object.keys(textKinds).length < MAX_STORED))
       this.#learned.note({ textKinds: { ...textKinds, [key]: kind } })

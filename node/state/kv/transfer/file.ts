@@ -2,12 +2,12 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { LF, LineSplitter } from '../../../base/text/lines.ts'
 import { isLease, type Item, type Source } from './types.ts'
 
 const FORMAT = 'kairos-kv'
 const VERSION = 1
 const MAX_LINE_BYTES = 16_777_216
-const NEWLINE = 0x0a
 const OPENING = Buffer.from(`{"format":"${FORMAT}"`)
 
 const whole = z.int().min(0)
@@ -68,29 +68,24 @@ function parse<T>(name: string, schema: z.ZodType<T>, text: Buffer, number: numb
   try {
     return schema.parse(JSON.parse(text.toString()))
   } catch {
-    throw unusable(name, text.at(-1) === NEWLINE ? `is damaged in line ${number}` : `is cut off in line ${number}`)
+    throw unusable(name, text.at(-1) === LF ? `is damaged in line ${number}` : `is cut off in line ${number}`)
   }
 }
 
 /** Yields each line with its line break. */
 async function* split(name: string, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
-  let parts: Uint8Array[] = []
-  let [size, isFirst] = [0, true]
-  for await (let chunk of chunks) {
+  const splitter = new LineSplitter()
+  let isFirst = true
+  for await (const chunk of chunks) {
     if (isFirst && !OPENING.subarray(0, chunk.length).equals(chunk.subarray(0, OPENING.length))) {
       const hint = 'to import a snapshot of etcd, restore it into etcd and use --from-etcd URL'
       throw unusable(name, 'was not written by `kairos kv export`', hint)
     }
     isFirst = false
-    for (let end; (end = chunk.indexOf(NEWLINE) + 1) > 0; chunk = chunk.subarray(end)) {
-      yield Buffer.concat([...parts, chunk.subarray(0, end)])
-      parts = []
-      size = 0
-    }
-    parts.push(chunk)
-    if ((size += chunk.length) > MAX_LINE_BYTES) throw unusable(name, 'is damaged: a line is longer than 16 MiB')
+    for (const text of splitter.take(chunk)) yield Buffer.concat([text, Buffer.of(LF)])
+    if (splitter.heldBytes > MAX_LINE_BYTES) throw unusable(name, 'is damaged: a line is longer than 16 MiB')
   }
-  if (size > 0) yield Buffer.concat(parts)
+  if (splitter.heldBytes > 0) yield splitter.end()
 }
 
 function unusable(name: string, problem: string, hint = 'copy the file again, or make a new export'): CodedError {

@@ -5,12 +5,10 @@ import { KEEP_ALIVE, type Libp2p } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { expect } from 'chai'
 import { createLibp2p } from 'libp2p'
-import { Scheduler } from '../../../../node/base/host/scheduler.ts'
 import { dhtService } from '../../../../node/mesh/network/dht/dht.ts'
 import { baseServices } from '../../../../node/mesh/network/libp2p-options.ts'
 import { countTraffic, delaySending } from '../../../../node/mesh/network/patches/connection-parts.ts'
 import { offerToSites } from '../../../../node/mesh/network/patches/gossip-offers.ts'
-import { shareWakeUps } from '../../../../node/mesh/network/patches/gossip-timers.ts'
 import { askForNeighbours, skipUpkeepWhile } from '../../../../node/mesh/network/patches/kad-dht.ts'
 import { reusePeerIds, skipRedials } from '../../../../node/mesh/network/patches/libp2p.ts'
 import { gateGossip } from '../../../../node/mesh/network/patches/limit-gates.ts'
@@ -93,24 +91,6 @@ describe('network: the patches on the real libraries', () => {
     isSkipped = false
     await dht.querySelf.querySelf()
     expect(requests.callCount()).to.be.above(0)
-  })
-
-  it('run the heartbeat of gossip and the decay of its scores only when their task runs', async () => {
-    const scheduler = new Scheduler({ debug() {} })
-    const create = gossipsub({ heartbeatInterval: 10 })
-    const node = await start({ pubsub: (components) => shareWakeUps(create(components), { scheduler }, HOUR_MS) })
-    const { pubsub } = node.services
-    await until(() => scheduler.states()[0]?.runs === 1)
-    let beats = 0
-    pubsub.addEventListener('gossipsub:heartbeat', () => beats++)
-    const decays = mock.method(pubsub.score, 'refreshScores').mock
-    // An unpatched gossipsub that starts later shows when both timers would have fired.
-    const stock = mock.method((await start({ pubsub: create })).services.pubsub.score, 'refreshScores').mock
-    await until(() => stock.callCount() > 0)
-    await scheduler.runNow('gossip heartbeat')
-    expect([beats, decays.callCount()]).to.deep.equal([1, 1])
-    await node.stop()
-    expect(scheduler.states()).to.deep.equal([])
   })
 
   it('offer a message to every site, although gossipsub would choose one', async () => {

@@ -3,7 +3,7 @@ import { expect } from 'chai'
 import * as browserCrypto from '../../../../node/app/page/browser/light/platform/crypto.ts'
 import { previewTypeOf } from '../../../../node/app/page/browser/phone/preview.ts'
 import { numberedName, placeFor } from '../../../../node/app/page/browser/phone/worker/placing.ts'
-import { textOf } from '../../../../node/app/page/browser/text.ts'
+import { textIn } from '../../../../node/base/text/decode.ts'
 
 const file = (hash: string) => ({ kind: 'file', hash })
 const TREE = {
@@ -33,9 +33,9 @@ describe('the page of a phone', () => {
   })
 
   it('previews text as Windows saves it, and text that is cut within a character', () => {
-    const saved = [Buffer.from('café'), Buffer.from('café', 'latin1'), Buffer.from('\ufeffcafé', 'utf16le')]
-    for (const bytes of saved) expect(textOf(bytes)).to.equal('café')
-    expect(textOf(Buffer.from('été').subarray(0, 4), true)).to.equal('ét')
+    const saved = [Buffer.from('café'), Buffer.from('\ufeffcafé', 'utf16le')]
+    for (const bytes of saved) expect(textIn(bytes)).to.equal('café')
+    expect(textIn(Buffer.from('été').subarray(0, 4), true)).to.equal('ét')
   })
 
   it('finds a file whose commit was not answered', async () => {

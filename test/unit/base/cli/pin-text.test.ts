@@ -48,8 +48,8 @@ describe('pins in text', () => {
     const [title, header, held, stuck, why] = statusText(statusDocument(), NOW).split('\n')
     expect(title).to.equal(`${FAKE_CID} photos: 1 pinned, wanted 2 to 3`)
     expect(header).to.match(/^NODE +STATUS +SINCE +TRIES +PROGRESS +PROVEN$/)
-    expect(held).to.match(/^alpha-1 +pinned +2h 0m ago +1 +- +1h 0m ago$/)
-    expect(stuck).to.match(/^alpha-2 +pinning +2h 0m ago +3 +40 % of 100 MiB, 1\.0 MiB\/s +not yet$/)
+    expect(held).to.match(/^alpha-1 +pinned +2h ago +1 +- +1h ago$/)
+    expect(stuck).to.match(/^alpha-2 +pinning +2h ago +3 +40 % of 100 MiB, 1\.0 MiB\/s +not yet$/)
     expect(why).to.equal(
       `alpha-2: no more of it comes (nobody sends it); waits for the block ${FAKE_CID}; the last block came 1m 30s ago`,
     )

@@ -49,7 +49,7 @@ describe('text for terminals', () => {
       '0.4s',
       '9.9s',
       '1m 1s',
-      '1h 0m',
+      '1h',
       '1d 1h',
     ])
   })

@@ -1,13 +1,13 @@
 import { expect } from 'chai'
-import { textOf } from '../../../../node/base/storage/text-file.ts'
+import { textOf } from '../../../../node/base/text/decode.ts'
 
 const TEXT = 'name: Küche\nrole: full\n'
 
 describe('text that a person saved', () => {
-  it('is read from UTF-8 and UTF-16, with a mark or without', () => {
+  it('is read from UTF-8, and from UTF-16 with a byte order mark', () => {
     const little = Buffer.from(TEXT, 'utf16le')
     const mark = Buffer.from([0xff, 0xfe])
-    for (const bytes of [Buffer.from(TEXT), Buffer.from(`\uFEFF${TEXT}`), little, Buffer.concat([mark, little])])
+    for (const bytes of [Buffer.from(TEXT), Buffer.from(`\uFEFF${TEXT}`), Buffer.concat([mark, little])])
       expect(textOf(bytes, 'f')).to.equal(TEXT)
     expect(textOf(Buffer.concat([mark, little]).swap16(), 'f')).to.equal(TEXT)
   })
@@ -21,6 +21,7 @@ describe('text that a person saved', () => {
     expect(() => textOf(Buffer.from('a: ü\nb: K\xfcche\n', 'latin1'), 'c.yaml')).to.throw(
       'c.yaml:1: the file is not UTF-8',
     )
+    expect(() => textOf(Buffer.from(TEXT, 'utf16le'), 'c.yaml')).to.throw('c.yaml:1: the file is not UTF-8')
     const second = Buffer.concat([Buffer.from('a: ü\n'), Buffer.from('b: K\xfcche\n', 'latin1')])
     expect(() => textOf(second, 'c.yaml')).to.throw('c.yaml:2: ')
   })

@@ -7,7 +7,7 @@ const XML = '<?xml version="1.0"?>\n'
 const typeOf = (text: string) => typeByContent(Buffer.from(text, 'latin1').subarray(0, SNIFFED_BYTES))
 
 describe('the content type of a file', () => {
-  it('is SVG after any prologue', () => {
+  it('is SVG after any prologue', async () => {
     const prologues = [
       '',
       '\xef\xbb\xbf',
@@ -16,13 +16,13 @@ describe('the content type of a file', () => {
       `<!--${'x'.repeat(2000)}-->`,
     ]
     for (const prologue of [...prologues, `${XML}<!DOCTYPE svg [<!ENTITY a "b">]>`])
-      expect(typeOf(prologue + SVG), prologue).to.equal('image/svg+xml')
+      expect(await typeOf(prologue + SVG), prologue).to.equal('image/svg+xml')
   })
 
-  it('leaves the character set of a page to the page', () => {
+  it('leaves the character set of a page to the page', async () => {
     expect(typeByName('index.HTML')).to.equal('text/html')
     for (const page of ['<html><meta charset="iso-8859-1">\xe9', '<!doctype html><meta>', `<!-- a --><body>${SVG}`])
-      expect(typeOf(page), page).to.equal('text/html')
+      expect(await typeOf(page), page).to.equal('text/html')
   })
 
   for (const [what, content, type] of [
@@ -37,7 +37,10 @@ describe('the content type of a file', () => {
     ['UTF-16', '\xff\xfeh\0i\0', 'text/plain; charset=utf-16le'],
     ['gzip', gzipSync('a').toString('latin1'), 'application/gzip'],
     ['WebAssembly', '\0asm\x01\0\0\0', 'application/wasm'],
+    ['PDF', '%PDF-1.7\n', 'application/pdf'],
+    ['text that begins like a bitmap', 'BMW', 'text/plain; charset=utf-8'],
+    ['a ZIP file that is cut', 'PK\x03\x04\x14\0', 'application/zip'],
     ['unknown bytes', '\0\x01\x02', 'application/octet-stream'],
   ])
-    it(`is recognised for ${what}`, () => expect(typeOf(content)).to.equal(type))
+    it(`is recognised for ${what}`, async () => expect(await typeOf(content)).to.equal(type))
 })

@@ -68,7 +68,7 @@ describe('query: conditions', () => {
         { verdict: 'bad', ok: false, message: 'it failed' },
         'verdict=BAD;verdict=bad,warn;ok=False;message~failed|missing;message~^it.*ed$',
       ],
-      ['pins', pin, `status=PIN_ERROR;status=*error;proven=never;cid=bafkreifzjut3t;since=2h 0m ago;since<1h ago`],
+      ['pins', pin, `status=PIN_ERROR;status=*error;proven=never;cid=bafkreifzjut3t;since=2h ago;since<1h ago`],
       ['pins', pin, `since<=${since.slice(0, 10)};since=${since};since=${since.slice(0, 16)}Z`],
       [
         'status',

@@ -5,7 +5,7 @@ export interface Saved {
   separator?: string
   /** ends of line */
   end?: string
-  encoding?: 'utf8' | 'marked' | 'utf16le' | 'utf16be' | 'utf16' | 'latin1'
+  encoding?: 'utf8' | 'marked' | 'utf16le' | 'utf16be'
   header?: readonly string[] | null
   above?: readonly string[]
   below?: readonly string[]
@@ -42,8 +42,8 @@ export function saved(how: Saved = {}): Buffer {
 }
 
 function encoded(text: string, encoding: NonNullable<Saved['encoding']>): Buffer {
-  if (encoding === 'utf8' || encoding === 'latin1') return Buffer.from(text, encoding)
+  if (encoding === 'utf8') return Buffer.from(text, encoding)
   if (encoding === 'marked') return Buffer.from(`\ufeff${text}`)
-  const wide = Buffer.from(encoding === 'utf16' ? text : `\ufeff${text}`, 'utf16le')
+  const wide = Buffer.from(`\ufeff${text}`, 'utf16le')
   return encoding === 'utf16be' ? wide.swap16() : wide
 }

@@ -46,7 +46,7 @@ function at(seconds: number, hours = 0) {
 
 const SEPARATORS = { commas: ',', semicolons: ';', tabs: '\t', bars: '|', spaces: '   ' }
 const ENDS = { LF: '\n', CRLF: '\r\n', CR: '\r' }
-const ENCODINGS = ['utf8', 'marked', 'utf16le', 'utf16be', 'utf16', 'latin1'] as const
+const ENCODINGS = ['utf8', 'marked', 'utf16le', 'utf16be'] as const
 
 const layouts = Object.entries(SEPARATORS).flatMap(([name, separator]) =>
   Object.entries(ENDS).flatMap(([ends, end]) =>
@@ -56,6 +56,13 @@ const layouts = Object.entries(SEPARATORS).flatMap(([name, separator]) =>
 
 describe('coherence: recordings as people save them', () => {
   same('other bytes between the same numbers', Object.fromEntries(layouts))
+
+  it('are refused with the cause in an encoding that has no byte order mark', async () => {
+    const refusal = (bytes: Buffer) => analyzed(bytes).catch(({ message }: Error) => message)
+    const text = 'time,value,note\n1,2,\n2,3,20 °C\n'
+    expect(await refusal(Buffer.from(text, 'latin1'))).to.equal('line 3: the text is not UTF-8')
+    expect(await refusal(Buffer.from(text, 'utf16le'))).to.include('UTF-16 without a byte order mark')
+  })
 
   same('numbers written in another way', {
     'decimal comma, semicolons': { separator: ';', value: comma },

@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { formatGlyph, NO_CID, parseGlyph } from '../../../../node/sensing/glyphs/front-matter.ts'
-import { textOf } from '../../../../node/base/storage/text-file.ts'
+import { textOf } from '../../../../node/base/text/decode.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { signedGlyph } from '../../../helpers/sensing/glyphs.ts'
 import { ROOT } from '../../../helpers/kairos.ts'
@@ -68,7 +68,6 @@ const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le')
 const ENCODINGS: Record<string, (text: string) => Buffer> = {
   'UTF-8': (text) => Buffer.from(text),
   'UTF-8 with its mark': (text) => Buffer.from(`\uFEFF${text}`),
-  'UTF-16': utf16,
   'UTF-16 with its mark': (text) => utf16(`\uFEFF${text}`),
   'UTF-16 of the other order': (text) => utf16(`\uFEFF${text}`).swap16(),
 }

@@ -1,12 +1,12 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { nameOf } from '../../../../files/folders/sync/tree.ts'
+import { textIn } from '../../../../base/text/decode.ts'
 import { Dialog, present } from '../dialog.ts'
 import { bytes, date } from '../format.ts'
 import { icon } from '../icons.ts'
 import { Action } from '../action.ts'
 import { problem } from '../room.ts'
 import { save } from '../save.ts'
-import { textOf } from '../text.ts'
 import { t } from '../words.ts'
 import { askToPersist } from './door.ts'
 import { phone } from './link.ts'
@@ -120,7 +120,7 @@ export class FileDialog extends Dialog {
     const [kind] = content.type.split('/')
     if (kind === 'text') {
       const isCut = content.size > TEXT_BYTES
-      const text = textOf(new Uint8Array(await content.slice(0, TEXT_BYTES).arrayBuffer()), isCut)
+      const text = textIn(new Uint8Array(await content.slice(0, TEXT_BYTES).arrayBuffer()), isCut)
       if (text === undefined) return this.#fail()
       this.#preview = html`<pre tabindex="0" dir="auto">${text}</pre>
         ${isCut ? html`<p class="quiet">${t('Only the beginning is shown.')}</p>` : nothing}`

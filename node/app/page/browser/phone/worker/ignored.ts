@@ -1,5 +1,6 @@
 /** No device receives a file that the folder's rules ignore, so a phone must not call it saved. */
 import { CodedError } from '../../../../../../protocols/shared/errors.ts'
+import { readUpTo } from '../../../../../../protocols/shared/read-bytes.ts'
 import type { Entry, FileEntry } from '../../../../../files/folders/format/listing.ts'
 import * as rules from '../../../../../base/storage/ignore.ts'
 import { upFrom } from '../../../../../files/folders/sync/tree.ts'
@@ -19,14 +20,10 @@ export async function refuseIgnored(
   const texts: string[] = []
   for (const [name, entry] of files) {
     if (entry.kind !== 'file' || entry.isLink) continue
-    const pieces: Uint8Array[] = []
-    let bytes = 0
-    for await (const piece of read(entry)) {
-      if ((bytes += piece.length) > rules.MAX_IGNORE_BYTES) throw unusable
-      pieces.push(piece)
-    }
+    const bytes = await readUpTo(read(entry), rules.MAX_IGNORE_BYTES)
+    if (bytes.length > rules.MAX_IGNORE_BYTES) throw unusable
     try {
-      texts.push(rules.rulesIn(Buffer.concat(pieces), name))
+      texts.push(rules.rulesIn(bytes, name))
     } catch {
       throw unusable
     }

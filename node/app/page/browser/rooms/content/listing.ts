@@ -1,14 +1,15 @@
 /** Loads what the file browser shows. This module draws nothing, so any view of the content can use it. */
+import { BoundedMap } from '../../../../../../protocols/shared/bounded.ts'
 import type { listDirectory, statContent } from '../../../../../files/content/routes.ts'
 import type { StatDocument } from '../../../../../files/content/schemas.ts'
 import type { listFolderFiles } from '../../../../../files/folders/device/routes.ts'
 import type { getPin, listPins, listPinStatuses, showPinStatus } from '../../../../../files/pins/routes.ts'
 import { allNamesOf } from '../../../../../files/pins/marks/pin-names.ts'
 import type { PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
+import { textIn } from '../../../../../base/text/decode.ts'
 import { addressOf } from '../../address.ts'
 import { ApiError, get, list, queryOf, send } from '../../api.ts'
 import { shortCid } from '../../format.ts'
-import { textOf } from '../../text.ts'
 import { kindOf, kindOfFile, type Kind } from './kinds.ts'
 import { matches } from './names.ts'
 import { below, cidPathOf, type Place } from './places.ts'
@@ -58,7 +59,7 @@ const [AT_ONCE, STAT_TIMEOUT_MS, TIMEOUT_MS, RETRY_MS] = [2, 4000, 800, 30_000]
 const MAX_MEASURED = 10_000
 
 /** What a CID holds never changes. A number is the time at which the node could not say. */
-const measured = new Map<string, StatDocument | number>()
+const measured = new BoundedMap<string, StatDocument | number>(MAX_MEASURED)
 let waiting: string[] = []
 const workers = new Set<Promise<void>>()
 
@@ -67,7 +68,6 @@ const statOf = (path: string, signal: AbortSignal) =>
 
 async function work(): Promise<void> {
   for (let cid = waiting.shift(); cid !== undefined; cid = waiting.shift()) {
-    if (measured.size >= MAX_MEASURED) measured.delete(measured.keys().next().value!)
     measured.set(cid, Date.now())
     measured.set(cid, await statOf(cid, AbortSignal.timeout(STAT_TIMEOUT_MS)).catch(() => Date.now()))
   }
@@ -258,7 +258,7 @@ export async function previewOf(entry: Entry, signal: AbortSignal): Promise<Prev
   const [kind, subtype] = (part.headers.get('content-type') ?? '').split('/')
   if (kind === 'text') {
     const isCut = (size ?? 0) > MAX_TEXT_BYTES
-    const text = textOf(new Uint8Array(await part.arrayBuffer()), isCut)
+    const text = textIn(new Uint8Array(await part.arrayBuffer()), isCut)
     return text === undefined ? { kind: 'other' } : { kind, text, isCut }
   }
   await part.body?.cancel()

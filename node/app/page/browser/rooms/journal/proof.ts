@@ -3,8 +3,8 @@ import { checkProof } from '../../../../../sensing/journal/check-proof.ts'
 import type { Entry } from '../../../../../sensing/journal/entries.ts'
 import { rowOf } from '../../../../../sensing/journal/entry-row.ts'
 import type { JournalRow } from '../../../../../sensing/journal/schemas.ts'
+import { textIn } from '../../../../../base/text/decode.ts'
 import { ApiError, refusalOf } from '../../api.ts'
-import { textOf } from '../../text.ts'
 import { t } from '../../words.ts'
 
 /** Twice the size limit of a proof, in case it was saved as UTF-16. */
@@ -24,7 +24,7 @@ export interface Proven {
 
 /** @throws {ApiError} why it proves nothing */
 export function proven(bytes: Uint8Array, name: string): Proven {
-  const text = bytes.length > MAX_BYTES ? undefined : textOf(bytes)?.replaceAll('\r\n', '\n')
+  const text = bytes.length > MAX_BYTES ? undefined : textIn(bytes)?.replaceAll('\r\n', '\n')
   if (text === undefined) throw new ApiError('E_JOURNAL_PROOF', t('{0}: this is not a proof of a journal entry', name))
   try {
     const { index, entry, checkpoint, peerId, meshId, witnesses } = checkProof(text, name)

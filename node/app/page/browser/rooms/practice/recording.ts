@@ -1,5 +1,5 @@
+import { textIn } from '../../../../../base/text/decode.ts'
 import { ApiError } from '../../api.ts'
-import { textOf } from '../../text.ts'
 import { t } from '../../words.ts'
 
 /** A day of heart beats has 2 MB. */
@@ -24,7 +24,7 @@ interface Row {
 export function intervalsOf(bytes: Uint8Array): number[] {
   if (bytes.length > MAX_BYTES)
     throw refuse(t('The file is larger than {0} MB, which is too large for a heartbeat recording.', MAX_BYTES / 1e6))
-  const text = textOf(bytes)
+  const text = textIn(bytes)
   if (text === undefined) throw refuse(t('The file is not a text file.'))
   const rows = rowsOf(text)
   const from = rows.findIndex(({ cells }) => cells.some(isNumber))

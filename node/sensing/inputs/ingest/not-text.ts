@@ -1,22 +1,4 @@
-import { isUtf8 } from 'node:buffer'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
-import { encodingOf } from '../../../base/storage/encoding.ts'
-
-export type Encoding = 'UTF-8' | 'UTF-16' | 'Windows-1252'
-
-const UTF8 = new TextDecoder()
-const WINDOWS = new TextDecoder('windows-1252')
-
-/**
- * Decodes a chunk that holds only whole characters. Old Windows programs write one byte for each letter, which is
- * hardly ever valid UTF-8.
- */
-export function decoded(bytes: Uint8Array): { text: string; encoding: Encoding } {
-  const text = UTF8.decode(bytes)
-  return text.includes('\ufffd') && !isUtf8(bytes)
-    ? { text: WINDOWS.decode(bytes), encoding: 'Windows-1252' }
-    : { text, encoding: 'UTF-8' }
-}
 
 /** The signatures of files that users mistake for text, each with the format's name and a remedy. */
 const NO_TEXT = [
@@ -51,31 +33,13 @@ export function refuseNoText(bytes: Buffer): void {
     throw new CodedError('E_INPUT_SYNTAX', 'the recording is not text, but a WAV file', {
       hint: 'only `kairos coherence analyze` and `kairos signal feed` read WAV',
     })
+  // oxlint-disable-next-line no-control-regex
+  if (/^(?:[^\0]\0){4}|^(?:\0[^\0]){4}/.test(bytes.toString('latin1', 0, 8)))
+    throw new CodedError('E_INPUT_SYNTAX', 'the recording is UTF-16 without a byte order mark', {
+      hint: 'save it as UTF-8',
+    })
   for (const [beginning, what, hint] of NO_TEXT) {
     if (bytes.toString('latin1', 0, beginning.length) !== beginning) continue
     throw new CodedError('E_INPUT_SYNTAX', `the recording is not text, but ${what}`, { hint })
   }
-}
-
-/** Converts a UTF-16 stream to UTF-8, and passes any other stream through. */
-export async function* narrowed(source: AsyncIterable<Uint8Array>, onWide: () => void): AsyncGenerator<Uint8Array> {
-  let held = Buffer.alloc(0)
-  let decoder: InstanceType<typeof TextDecoder> | undefined
-  let isBegun = false
-  for await (const chunk of source) {
-    if (isBegun) {
-      yield decoder === undefined ? chunk : Buffer.from(decoder.decode(chunk, { stream: true }))
-      continue
-    }
-    held = Buffer.concat([held, chunk])
-    // Two bytes are needed to detect the encoding.
-    if (held.length < 2) continue
-    isBegun = true
-    refuseNoText(held)
-    const encoding = encodingOf(held)
-    if (encoding !== 'utf-8') decoder = new TextDecoder(encoding)
-    if (decoder !== undefined) onWide()
-    yield decoder === undefined ? held : Buffer.from(decoder.decode(held, { stream: true }))
-  }
-  if (!isBegun) yield held
 }
