@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { readFile, rename, rm } from 'node:fs/promises'
 import { openDatabase } from '../../node/base/storage/database.ts'
-import { JournalStore, ready } from '../../node/sensing/journal/store.ts'
+import { JournalStore, ready } from '../../node/records/journal/store.ts'
 import { needs } from '../helpers/systems.ts'
 import { pidOf } from '../helpers/processes.ts'
 import { useMemories } from '../helpers/sensing/memories.ts'
-import { entriesFrom } from '../unit/sensing/journal/entries.ts'
+import { entriesFrom } from '../unit/records/journal/entries.ts'
 
 describe('memory on real disks', function () {
   this.timeout(600_000)

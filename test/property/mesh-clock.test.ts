@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { ForwardTime } from '../../node/mesh/clock/mesh/forward-time.ts'
+import { ForwardTime } from '../../node/mesh/time/mesh/forward-time.ts'
 import { MemorySublevel } from '../helpers/storage/memory-sublevel.ts'
 import { rounds, SEED } from '../helpers/seeds.ts'
 import { Machine, VirtualMesh } from '../helpers/time/virtual-clocks.ts'

@@ -7,10 +7,22 @@ const never = (name, from, to, comment) => ({
   to: { path: to },
 })
 
-/** The groups of node/, from the lowest to the highest (docs/internals/architecture.md, "Groups"). */
-const GROUPS = ['base', 'mesh', 'files', 'state', 'sensing', 'compute', 'ops', 'app']
-/** The folders between a sensor and T, from the lowest to the highest (docs/internals/architecture.md, "The path of a report"). */
-const LINE = ['phase', 'inputs', 'coherence', 'signals']
+/**
+ * The groups of node/, from the lowest to the highest (docs/internals/architecture.md, "Groups"). Each lists, in the same
+ * order, those of its folders that other folders of the group import. So no two features can import each other.
+ */
+const SHARED = {
+  base: [],
+  mesh: ['network', 'membership', 'cell', 'time', 'calls', 'chain'],
+  files: ['content', 'pins', 'names', 'shared-content', 'hosting', 'ipfs', 'gateway', 'kubo'],
+  state: ['schemas', 'tokens', 'kv'],
+  sensing: ['phase', 'inputs', 'clocks', 'coherence', 'signals', 'readings'],
+  records: ['journal'],
+  compute: ['sandbox', 'models', 'learn', 'agents'],
+  ops: ['status', 'admin', 'channels', 'prediction', 'watch', 'maintenance', 'backup', 'replace'],
+  app: ['rpc', 'practice', 'library'],
+}
+const GROUPS = Object.keys(SHARED)
 /** The files directly in node/ and the steps of the start assemble the program. */
 const PROGRAM = '^node/([^/]+$|app/start/)'
 /** These entry points pick the parts of features. If the indexes exported those parts, each would load its whole feature. */
@@ -18,9 +30,10 @@ const ASSEMBLIES = '^node/app/(start|library|page/browser)/'
 /** The folders of the features in `CORE`, and what starts them (docs/internals/architecture.md, "The core"). */
 const CORE = [
   'base/[^/]+',
-  'mesh/(calls|cell|chain|clock|membership|network|shares)',
-  'files/(content|names|pins|shared-content)',
-  'sensing/(clocks|coherence|inputs|journal|phase|signals|witness)',
+  'mesh/(calls|cell|chain|membership|network|shares|time|time-api)',
+  'files/(content|names|pins|read|shared-content)',
+  'sensing/(clocks|coherence|inputs|phase|signals)',
+  'records/(journal|witness)',
   'ops/(admin|query|status|tasks)',
   'app/start',
 ].join('|')
@@ -75,12 +88,14 @@ module.exports = {
       from: { path: '^node/([^/]+/[^/]+)/', pathNot: ASSEMBLIES },
       to: { path: `^node/(?!($1|base)/)[^/]+/[^/]+/`, pathNot: '^node/[^/]+/[^/]+/index\\.ts$' },
     },
-    ...LINE.slice(0, -1).map((step, at) =>
-      never(
-        `${step}-imports-no-later-step`,
-        `^node/sensing/${step}/`,
-        `^node/sensing/(${LINE.slice(at + 1).join('|')})/`,
-        'the way from a sensor to T is a line, so move the shared code to the earlier folder',
+    ...GROUPS.slice(1).flatMap((group) =>
+      [...SHARED[group], `(?!(?:${SHARED[group].join('|')}|start)/)[^/]+`].map((folder, at) =>
+        never(
+          'features-import-one-way',
+          `^node/${group}/(${folder})/`,
+          `^node/${group}/(?!(${['$1', ...SHARED[group].slice(0, at)].join('|')})/)[^/]+/`,
+          'import only a folder that stands earlier in SHARED, or let the later feature declare what it adds',
+        ),
       ),
     ),
     never('protocols-look-down', '^protocols/', '^(node|bootstrap|wasm|test)/', 'protocols know no node'),

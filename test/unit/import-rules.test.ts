@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { appendFileSync, globSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join, relative } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { ROOT } from '../helpers/kairos.ts'
 import config from '../tools/dependency-cruiser.cjs'
 import { inFull } from '../helpers/in-full.ts'
 
-const GROUPS = ['base', 'mesh', 'files', 'state', 'sensing', 'compute', 'ops', 'app']
+const GROUPS = ['base', 'mesh', 'files', 'state', 'sensing', 'records', 'compute', 'ops', 'app']
 
 /** For each rule, a file and the imports that it must not have. A name without a slash is a package. */
 const PLANTED = {
@@ -23,9 +24,7 @@ const PLANTED = {
   'no-circle-joins-two-folders': ['node/mesh/left/index.ts', 'node/mesh/right/index.ts'],
   'no-cycles': ['node/mesh/right/index.ts', 'node/mesh/left/index.ts'],
   'features-meet-at-their-index': ['node/files/pins/a.ts', 'node/mesh/cell/inner.ts'],
-  'phase-imports-no-later-step': ['node/sensing/phase/a.ts', 'node/sensing/inputs/index.ts'],
-  'inputs-imports-no-later-step': ['node/sensing/inputs/a.ts', 'node/sensing/coherence/index.ts'],
-  'coherence-imports-no-later-step': ['node/sensing/coherence/a.ts', 'node/sensing/signals/index.ts'],
+  'features-import-one-way': ['node/files/content/a.ts', 'node/files/pins/index.ts', 'node/files/folders/index.ts'],
   'protocols-look-down': ['protocols/a/a.ts', 'node/x.ts', 'bootstrap/x.ts', 'wasm/x.ts', 'test/x.ts'],
   'protocols-are-independent': ['protocols/a/b.ts', 'protocols/b/x.ts'],
   'consensus-through-ports': ['consensus/raft/a.ts', 'node/x.ts', 'bootstrap/x.ts', 'protocols/b/x.ts', 'test/x.ts'],
@@ -75,7 +74,7 @@ inFull.describe('the import rules', () => {
     ;({ modules } = JSON.parse(String(stdout)))
   })
 
-  for (const { name } of config.forbidden) {
+  for (const name of new Set(config.forbidden.map((rule) => rule.name))) {
     it(`refuse what ${name} forbids`, () => {
       const [file, ...imports] = PLANTED[name] ?? assert.fail('plant a violation of this rule')
       assert.deepEqual(
@@ -84,6 +83,13 @@ inFull.describe('the import rules', () => {
       )
     })
   }
+
+  it('find each feature in the folder of its name', async () => {
+    for (const file of globSync('node/*/*/feature.ts', { cwd: ROOT }).filter((file) => !file.includes('base'))) {
+      const names = Object.values(await import(pathToFileURL(join(ROOT, file)).href)).map((feature) => feature.name)
+      assert.ok(names.includes(basename(dirname(file))), file)
+    }
+  })
 
   it('let consensus import the shared protocol code and the engines', () => {
     assert.deepEqual(brokenBy(ALLOWED[0]), [[], []])

@@ -2,8 +2,8 @@ import { defineFeature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 
 /** Offers the routes of the API as JSON-RPC, GraphQL and MCP (docs/features/programs.md). */
-export const transports = defineFeature({
-  name: 'transports',
+export const rpc = defineFeature({
+  name: 'rpc',
   helpTopic: 'Programs',
   verbs: { mcp: () => import('./cli-mcp.ts') },
   routes: () => import('./routes.ts'),

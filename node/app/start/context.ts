@@ -1,4 +1,4 @@
-import { clock as timeFeature } from '../../mesh/clock/feature.ts'
+import { clock as timeFeature } from '../../mesh/time/feature.ts'
 import { coherence } from '../../sensing/coherence/feature.ts'
 import type { EarlyContext, Parts } from '../../base/host/node-context.ts'
 import type { Agreeing } from './consensus.ts'

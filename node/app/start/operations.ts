@@ -1,7 +1,7 @@
 import { timeOf } from '../../../consensus/cell-state/index.ts'
 import { createCellOperations } from '../../mesh/cell/operations.ts'
 import { createChainOperations } from '../../mesh/chain/operations.ts'
-import { requireTrustedTime } from '../../mesh/clock/verdicts.ts'
+import { requireTrustedTime } from '../../mesh/time/verdicts.ts'
 import type { Diagnosis, RunningFeature } from '../../base/host/feature.ts'
 import type { Operations, Parts } from '../../base/host/node-context.ts'
 import { version } from '../../base/host/version.ts'

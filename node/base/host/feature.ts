@@ -1,8 +1,7 @@
 import type { z } from 'zod'
 import type { AnyDefinition, FeatureMap, Generation } from '../../../consensus/cell-state/index.ts'
-import type { Role, Ticket, TpmEvidence } from '../../../protocols/admission/types.ts'
+import type { Role } from '../../../protocols/admission/types.ts'
 import type { Advice } from '../../../protocols/shared/advice.ts'
-import type { Io } from '../cli/io.ts'
 import type { Register } from '../cli/program.ts'
 import type { RawConnection, RawProtocol } from '../http/first-bytes.ts'
 import type { Reply } from '../http/reply.ts'
@@ -24,14 +23,6 @@ type Load<T> = () => Promise<T>
 
 /** The entries of such a map are useless without the cell's secret, so a restore that loses the secret deletes them. */
 export type SealedMap = Pick<FeatureMap<unknown>, 'keys' | 'delete'>
-
-/** Decides on tickets that require a TPM. */
-export interface TpmGate {
-  /** Has the cell agree on the roots of a ticket that is valid for so long. @returns their digest */
-  publish(pem: string, seconds: number): Promise<string>
-  /** Throws a refusal or a challenge. @returns a function that enrols the TPM */
-  check(ticket: Ticket, peerId: string, shown: TpmEvidence | undefined): Promise<() => Promise<void>>
-}
 
 /** A GET or HEAD request from anybody, for the origin that `https.url` names. */
 export interface PublicRequest {
@@ -127,20 +118,6 @@ export interface Feature<Provided = unknown> {
   onStolen?(node: NodeContext, peerId: string): Promise<void>
   /** Takes away what a removed member has or has issued. It says what it did, and what a person must still do. */
   onRemoved?(node: NodeContext, peerId: string): Promise<string[]>
-  /**
-   * Serves `invite --folder`. `issue` makes a ticket with these rights, and returns its expiry in Unix milliseconds. For a
-   * phone it also gets the public port that serves the page.
-   */
-  inviteToFolder?(
-    node: NodeContext,
-    request: { folder: string; as: 'owner' | 'writer' | 'reader'; phone: boolean },
-    issue: (rights: string[], host?: { origin: string; address: string }) => Promise<number>,
-    signal: AbortSignal,
-  ): Promise<{ id: string; name: string }>
-  /** Offers a person at a terminal to open the public port that `invite --phone` needs. */
-  setUpForPhone?: Load<{ offer(io: Io): Promise<void> }>
-  /** Serves `invite --require-tpm`. */
-  tpmGate?(node: NodeContext): Promise<TpmGate>
   /** What the feature serves on the node's public origin, by the start of the path. The first request creates a handler. */
   publicPaths?: Readonly<Record<string, (node: NodeContext) => Promise<PublicHandler>>>
   /** Postpones loading `routes` and `service` until the feature is used. */

@@ -1,6 +1,6 @@
 import type { AttestingState } from '../../mesh/cell/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { Gate } from '../../sensing/gate/index.ts'
+import type { Gate } from '../../sensing/gates/index.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
 import type { Batcher } from './steps/batcher.ts'
 import type { Router } from './router.ts'

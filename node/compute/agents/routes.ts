@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, peer, stale, staleMark } from '../../base/http/shapes.ts'
-import { gateSignal } from '../../sensing/gate/index.ts'
+import { gateSignal } from '../../sensing/gates/index.ts'
 import { MAX_MEMBERS, MAX_QUEUE } from './limits.ts'
 
 const RULE = 'must be up to 63 lower-case letters, digits, hyphens and underscores'

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, isoTime, stale, staleMark } from '../../base/http/shapes.ts'
-import { gateSignal } from '../../sensing/gate/index.ts'
+import { gateSignal } from '../../sensing/gates/index.ts'
 import { CPU_MS, MAX_ASSETS, MAX_CPU_MS } from './limits.ts'
 
 const name = z

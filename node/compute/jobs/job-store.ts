@@ -1,6 +1,6 @@
 import { featureMapKeys } from '../../../consensus/cell-state/index.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import type { Gate } from '../../sensing/gate/index.ts'
+import type { Gate } from '../../sensing/gates/index.ts'
 import { jobs, runtimes, type Job } from './commands.ts'
 import { specCodec, type Spec } from './spec.ts'
 

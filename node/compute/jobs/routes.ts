@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { lineOfText, stale } from '../../base/http/shapes.ts'
-import { gateSignal } from '../../sensing/gate/index.ts'
+import { gateSignal } from '../../sensing/gates/index.ts'
 import { DEFAULTS, fields } from './spec.ts'
 
 const state = z.enum(['waiting', 'assigned', 'done', 'failed', 'cancelled', 'disputed'])

@@ -6,7 +6,7 @@ import { z } from 'zod'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { isCid } from '../../../protocols/shared/content-path.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
-import { gateSignal } from '../../sensing/gate/index.ts'
+import { gateSignal } from '../../sensing/gates/index.ts'
 
 export const MIB = 2 ** 20
 export const DEFAULTS = { memoryBytes: 256 * MIB, outputBytes: 16 * MIB, timeLimitSeconds: 60 }

@@ -1,5 +1,4 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { NO_REPO } from '../pins/index.ts'
 import type { Content } from './types.ts'
 
 const refuse = (): never => {
@@ -17,7 +16,7 @@ export const NO_CONTENT: Content = {
   get local(): never {
     return refuse()
   },
-  repo: NO_REPO,
+  repo: { stat: refuse, gc: refuse, verify: refuse },
   space: async () => ({ freeBytes: 0, totalBytes: 0 }),
   has: async () => false,
   servedBytes: 0,

@@ -10,14 +10,7 @@ export const content = defineFeature({
   name: 'content',
   rooms: ['content'],
   helpTopic: 'Content',
-  verbs: {
-    add: () => import('./cli/cli-add.ts'),
-    cat: () => import('./cli/cli-cat.ts'),
-    get: () => import('./cli/cli-get.ts'),
-    ls: () => import('./cli/cli-ls.ts'),
-    stat: () => import('./cli/cli-stat.ts'),
-    repo: () => import('./cli/cli-repo.ts'),
-  },
+  verbs: { repo: () => import('./cli-repo.ts') },
   otherNames: {
     dag: 'stat CID',
     'dag import': 'add --car FILE',
@@ -41,7 +34,7 @@ export const content = defineFeature({
   secretStores: ['helia'],
   errors: ERRORS,
   routes: () => import('./routes.ts'),
-  routePaths: ['/api/v1/add$', '/api/v1/cat$', '/api/v1/get$', '/api/v1/ls$', '/api/v1/stat$', '/api/v1/repo'],
+  routePaths: ['/api/v1/cat$', '/api/v1/get$', '/api/v1/ls$', '/api/v1/stat$', '/api/v1/repo'],
   service: () => import('./handlers.ts'),
   limits: {
     actions: { 'content.add': {}, 'content.read': {} },

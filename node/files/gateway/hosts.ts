@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { base36 } from 'multiformats/bases/base36'
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { isDomain, normalizeDomain } from '../external-ipfs/index.ts'
+import { isDomain, normalizeDomain } from '../ipfs/index.ts'
 import { headerOf, HttpError, type Request } from './answer.ts'
 import type { GatewayConfig } from './config.ts'
 

@@ -11,7 +11,7 @@ import { staleFlag } from '../../base/cli/stale.ts'
 import { writeOutput } from '../../base/cli/output.ts'
 import { MAX_RECORD_BYTES } from './ipns/record.ts'
 import { importName, publishName, readNameKey, readNameRecord, unpublishName } from './routes.ts'
-import { plainName } from './plain-name.ts'
+import { plainName } from '../pins/index.ts'
 
 const IPNS = '/ipns/k51qzi5uqu5djmw2yvf8kk5cdjc1ddc00o4d5sjwi6f79xzcay9j3gkddw5uu4'
 

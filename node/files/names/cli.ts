@@ -6,11 +6,10 @@ import { countArgument, examples, longFlag, type Register } from '../../base/cli
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { printable } from '../../base/cli/text.ts'
-import { contentMeant } from '../pins/index.ts'
+import { contentMeant, plainName } from '../pins/index.ts'
 import { registerIpns } from './cli-ipns.ts'
 import { registerProofs } from './cli-prove.ts'
 import { getName, listFollowed, listNames, removeName, setName, showNameHistory } from './routes.ts'
-import { plainName } from './plain-name.ts'
 import type { NameDocument, NameListDocument, NameSetDocument } from './schemas.ts'
 
 const CID = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'

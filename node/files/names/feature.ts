@@ -6,7 +6,8 @@ import { QUERIES } from './queries.ts'
 export const names = defineFeature({
   name: 'names',
   helpTopic: 'Content',
-  verbs: { name: () => import('./cli.ts') },
+  verbLabels: { state: { topic: 'Node' } },
+  verbs: { name: () => import('./cli.ts'), state: () => import('./cli-state.ts') },
   otherNames: {
     'name resolve': 'name get NAME',
     'routing get': 'name record /ipns/… -o FILE',

@@ -15,6 +15,7 @@ import {
   requirePublishable,
   sharingRisk,
   timeOf,
+  plainName,
 } from '../pins/index.ts'
 import type { Version } from './commands.ts'
 import { changingAsLightClient } from './light-clients.ts'
@@ -26,7 +27,6 @@ import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
 import { isForeignName } from './follow-service.ts'
 import type * as routes from './routes.ts'
-import { plainName } from './plain-name.ts'
 import { KIND } from './sharing.ts'
 
 interface Names {

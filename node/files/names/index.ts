@@ -15,5 +15,4 @@ export {
   showNameHistory,
   unfollowName,
 } from './routes.ts'
-export { exportedNames, NameImport } from './state-file.ts'
 export { authorizeNames, demandNameIn } from './named-paths.ts'

@@ -4,7 +4,7 @@ import { addressOf, ipnsPath, keyIn } from './ipns/address.ts'
 import type { IpnsResolver } from './ipns/resolver.ts'
 import type { OwnNames } from './own-names.ts'
 import { refuseUnknown, type NameProofs } from './proofs.ts'
-import { plainName } from './plain-name.ts'
+import { plainName } from '../pins/index.ts'
 
 /** What names stand for: those of this node's cell, `CELL/NAME` of any other, and `/ipns/KEY`. */
 export class Resolver {

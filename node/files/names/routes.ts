@@ -3,10 +3,8 @@ import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { BYTES_TYPE, defineRoute } from '../../base/http/route.ts'
 import { stale, cidPath } from '../../base/http/shapes.ts'
 import { shareParam, shareRights } from '../../mesh/shares/index.ts'
-import { keepersParam, markOptions, markRights, pinDocument, pinOptions, replicationOrder } from '../pins/index.ts'
+import { markRights, keepersParam, askedName, followRow, plainName } from '../pins/index.ts'
 import {
-  askedName,
-  followRow,
   givenName,
   importedDocument,
   nameDocument,
@@ -16,10 +14,8 @@ import {
   nameListDocument,
   nameSetDocument,
   publishedDocument,
-  unfollowDocument,
   unpublishedDocument,
 } from './schemas.ts'
-import { plainName } from './plain-name.ts'
 
 /** Names in one `import`: with all their versions they fit the body of a request. */
 export const IMPORT_BATCH = 100
@@ -114,39 +110,7 @@ export const listFollowed = defineRoute({
   answers: { rows: followRow },
 })
 
-export const followName = defineRoute({
-  method: 'POST',
-  path: '/api/v1/names/follow',
-  policy: 'admin',
-  action: 'name.read',
-  resources: (params) => [
-    plainName(params.name),
-    { action: 'pin.write', resource: ALL_RESOURCES },
-    ...markRights(params),
-  ],
-  summary:
-    'Pins the value of a name, now and after each change. The previous version stays until the new one is pinned.',
-  params: z.strictObject({
-    name: askedName,
-    pin: z
-      .strictObject(pinOptions)
-      .prefault({})
-      .refine(...replicationOrder),
-    ...markOptions,
-  }),
-  answers: { document: pinDocument },
-})
-
-export const unfollowName = defineRoute({
-  method: 'POST',
-  path: '/api/v1/names/unfollow',
-  policy: 'admin',
-  action: 'name.read',
-  resources: ({ name }) => [plainName(name), { action: 'pin.write', resource: ALL_RESOURCES }],
-  summary: 'Stops following a name and unpins what was pinned for it.',
-  params: z.strictObject({ name: askedName }),
-  answers: { document: unfollowDocument },
-})
+export { followName, unfollowName } from '../pins/index.ts'
 
 export const proveName = defineRoute({
   method: 'GET',

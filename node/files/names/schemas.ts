@@ -1,13 +1,12 @@
 import { z } from 'zod'
 import { count, isoTime, names, staleMark } from '../../base/http/shapes.ts'
-import { copyTotal, pinClaim } from '../pins/index.ts'
+import { copyTotal } from '../pins/index.ts'
 import { MAX_VERSIONS, NAME } from './commands.ts'
 
 /** The schema of a name that is being set. A name that is looked up may be any text, and is then simply unknown. */
 export const givenName = z
   .string()
   .regex(NAME, 'must be 1 to 64 of a–z, 0–9, ".", "_" and "-", and begin with a letter or digit')
-export const askedName = z.string().min(1).max(256).describe('NAME, CELL/NAME of another cell, or /ipns/…')
 
 const version = z.object({
   cid: z.string(),
@@ -89,21 +88,6 @@ export const importedDocument = z
 export const nameHistoryDocument = z
   .object({ name: z.string(), versions: z.array(version).describe('The newest first'), names, stale: staleMark })
   .meta({ id: 'NameHistoryDocument' })
-
-export const followRow = z
-  .object({
-    name: z.string().describe('NAME, or CELL/NAME of another cell'),
-    held: z.string().describe('CID that is kept'),
-    next: z.string().nullable().describe('The newer version that is being pinned; it replaces `held` when complete'),
-  })
-  .meta({ id: 'FollowRow' })
-
-export const unfollowDocument = followRow
-  .extend({
-    isPinned: z.boolean().describe('The content stays pinned, because it was pinned directly or another name needs it'),
-    remaining: z.array(pinClaim).exactOptional().describe('The claims that keep it pinned'),
-  })
-  .meta({ id: 'UnfollowDocument' })
 
 /** A name in the file that `state export` writes: `type` tells it from a pin. */
 export const nameExportRow = z

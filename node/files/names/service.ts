@@ -25,10 +25,6 @@ import { mayReadName } from './sharing.ts'
 
 /** What names provides to other features. */
 export interface Names extends PinNames {
-  /** Turns `@NAME[/path]` into `CID[/path]`. The call whose signal is given needs the right `name.read`. */
-  resolvePath: NameResolver
-  /** Whether somebody outside the cell decides what the name in this path stands for. Call it only on a full node. */
-  isForeign(path: string): boolean
   /** Returns the blocks that prove an entry of a state which the cell has recently attested. */
   proveEntry: (key: string, root: Uint8Array) => Promise<Uint8Array[]>
   /** Asks the members of any cell for the blocks that prove an entry of its attested state. */
@@ -98,7 +94,11 @@ export function create(node: NodeContext): RunningFeature<Names> {
   }
 }
 
-function forPins(node: NodeContext, own: OwnNames | undefined, proofs: NameProofs): PinNames {
+function forPins(
+  node: NodeContext,
+  own: OwnNames | undefined,
+  proofs: NameProofs,
+): Omit<PinNames, 'resolvePath' | 'isForeign' | 'ipns'> {
   return {
     checkNew(name) {
       own?.checkNew(name)

@@ -6,8 +6,7 @@ import { QUERIES } from './queries.ts'
 export const pins = defineFeature({
   name: 'pins',
   helpTopic: 'Content',
-  verbLabels: { state: { topic: 'Node' } },
-  verbs: { pin: () => import('./cli/cli.ts'), state: () => import('./cli/cli-state.ts') },
+  verbs: { add: () => import('./add/cli-add.ts'), pin: () => import('./cli/cli.ts') },
   otherNames: {
     status: 'pin status CID',
     recover: 'pin recover',

@@ -30,7 +30,8 @@ export function create(node: NodeContext): RunningFeature {
   const reads = (stale: boolean | undefined): PinReads => readsOf(pins, stale)
   return {
     answers: { pins: answerPins(node) },
-    serveRoutes: (route: typeof routes) => [
+    serveRoutes: async (route: typeof routes) => [
+      (await import('./add/serve-adding.ts')).serveAdding(node),
       serve(route.listPins, async ({ params: { limit, after, order, local, stale, sizes, ...given }, signal }) => {
         const [filter, where] = [local ? { ...given, local } : given, pageOf({ limit, after, order })]
         const page = await reads(stale).list(filter, where, signal)

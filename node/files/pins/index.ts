@@ -1,5 +1,4 @@
 // What other features may import from this one.
-export { addOpenly } from './add/add-openly.ts'
 export { addContent } from './add/add-route.ts'
 export { expectationOf, randomBlocks, readerOf } from './audit/sample.ts'
 export { ClaimEdit, claimsOn } from './claims/claim-edit.ts'
@@ -60,6 +59,8 @@ export {
   removePin,
   showPinStatus,
   updatePin,
+  exportPins,
+  importPins,
 } from './routes.ts'
 export {
   keepersParam,
@@ -81,7 +82,6 @@ export {
 export { pinSummaryText } from './text.ts'
 export { beginPeriod, claimUntil } from './claims/timed-claims.ts'
 export { readsOf, type PinningAddOptions, type PinOperations } from './types.ts'
-export { NO_REPO } from './unavailable.ts'
 export { publishingRisk, requirePublishable, sharingRisk } from './marks/publishable.ts'
 export { requireNoPrivateLink } from './marks/private-links.ts'
 export {
@@ -107,3 +107,5 @@ export {
   type SourceRecord,
 } from './optional.ts'
 export { countCopies, holdsAll } from './copies/count.ts'
+export { followName, unfollowName, askedName, followRow } from './follow-routes.ts'
+export { plainName } from './plain-name.ts'

@@ -2,7 +2,7 @@
 import type { CID } from 'multiformats/cid'
 import { optionalService } from '../../base/host/feature.ts'
 import type { Caller } from '../../base/http/caller.ts'
-import type { ArchiveWatch } from '../content/index.ts'
+import type { ArchiveWatch, NameResolver } from '../content/index.ts'
 import type { CopyTotal } from './hosted-copies.ts'
 
 export type SourceRecord = { source: string; bytes: Uint8Array } | { source: string; error: string }
@@ -39,6 +39,11 @@ export interface PinSharing {
 }
 
 export interface PinNames {
+  /** Turns `@NAME[/path]` into `CID[/path]`. The call whose signal is given needs the right `name.read`. */
+  resolvePath: NameResolver
+  /** Whether somebody outside the cell decides what the name in this path stands for. Call it only on a full node. */
+  isForeign(path: string): boolean
+  ipns: { fetchOutside(text: string, signal: AbortSignal): Promise<void> }
   /** @throws {CodedError} E_INVALID_INPUT if no name may be called so */
   checkNew(name: string): void
   /** Moves a name as `name set` does. */

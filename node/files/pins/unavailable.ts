@@ -1,6 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { PinOperations } from './types.ts'
-import type { RepoOperations } from '../content/index.ts'
 
 const refuse = (): never => {
   throw new CodedError('E_NOT_IN_ROLE', 'this node keeps no pins', {
@@ -29,5 +28,3 @@ export const NO_PINS: PinOperations = {
 export function pinsOf({ pins }: { pins: { operations: PinOperations } | undefined }): PinOperations {
   return pins?.operations ?? NO_PINS
 }
-
-export const NO_REPO: RepoOperations = { stat: refuse, gc: refuse, verify: refuse }

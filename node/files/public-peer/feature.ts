@@ -9,7 +9,7 @@ export const publicPeer = defineFeature({
   onDemand: {
     paths: [],
     async isNeeded({ config }) {
-      const { ipfsConfigOf } = await import('../external-ipfs/index.ts')
+      const { ipfsConfigOf } = await import('../ipfs/index.ts')
       return ipfsConfigOf(config).peer.listen.length > 0
     },
   },

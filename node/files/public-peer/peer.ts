@@ -15,7 +15,7 @@ import {
   nodeMuxer,
   publishingToClosest,
 } from '../../mesh/network/index.ts'
-import type { IpfsConfig } from '../external-ipfs/index.ts'
+import type { IpfsConfig } from '../ipfs/index.ts'
 import { AddressRules } from './addresses.ts'
 import { MAX_OUTBOUND } from './connections.ts'
 

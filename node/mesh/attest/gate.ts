@@ -1,6 +1,6 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import { Challenge, refuse } from '../../../protocols/admission/index.ts'
-import type { TpmGate } from '../../base/host/feature.ts'
+import type { TpmGate } from '../membership/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { keyFor } from '../../base/sealing/cipher.ts'
 import { proofOf } from '../../base/tpm/prover.ts'

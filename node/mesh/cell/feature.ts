@@ -12,6 +12,7 @@ export const cell = defineFeature({
     cell: () => import('./cli-cell.ts'),
     leave: () => import('./members/cli-leave.ts'),
   },
+  subcommands: { peer: () => import('./members/cli-peer-rm.ts') },
   otherNames: {
     'member list': 'members',
     'member remove': 'member rm PEER',

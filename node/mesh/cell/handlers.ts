@@ -9,6 +9,7 @@ import { checkCell } from './checks.ts'
 import { publishCellEvents } from './events.ts'
 import { checkGeneration } from './recovery/generation-checks.ts'
 import { createCellLinks } from './links/index.ts'
+import { agreedMembers } from './members/agreed-members.ts'
 import { checkSeats, isNewcomer, leaveMesh } from './members/operator-exit.ts'
 import { checkDrains, checkRemovals } from './members/unfinished.ts'
 import { observeCell } from './metrics.ts'
@@ -22,6 +23,7 @@ const SHARE_MS = 2_000
 /** Serves the cell's routes, metrics, events and checks. The cell itself is started by `node.ts`. */
 export function create(node: NodeContext): RunningFeature {
   const { cell } = node.operations
+  node.network.expectMembers(() => agreedMembers(node))
   if (node.cell !== undefined) {
     observeCell(node.metrics, node.cell)
     publishCellEvents(node.cell, node.events, node)

@@ -6,6 +6,8 @@ import { leaveCell } from './members/leave.ts'
 import { certifiedName, originOf } from './members/membership-queries.ts'
 import type { CellDocument, CellSummary } from './schemas.ts'
 import type { CellOperations, CellService, CellState } from './types.ts'
+import { proveMember } from './members/member-proof.ts'
+import { listOwnRoster } from './members/own-roster.ts'
 import { voterLimitSet } from './members/voter-limit.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
@@ -21,6 +23,8 @@ export function createCellOperations(parts: CellParts): CellOperations {
   }
   const nameOf = namesOf(parts)
   return {
+    roster: () => listOwnRoster(parts),
+    proveMember: (...asked) => proveMember(parts.cellState, ...asked),
     status: () => documentOf(cell(), nameOf),
     members: async ({ stale }) => listMembers(cell(), parts, stale),
     async remove(member, reason, isStolen, check) {

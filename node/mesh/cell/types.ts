@@ -143,7 +143,18 @@ export interface AttestingState extends CellState {
  * If the node's role has no cell, every method throws E_NOT_IN_ROLE. Without a quorum, all methods except `status` and
  * stale reads throw E_NO_QUORUM (nothing was changed) or E_OUTCOME_UNKNOWN.
  */
+export interface RosterRow {
+  peerId: string
+  name: string
+  role: string
+  cell: string
+  addresses: string[]
+}
+
 export interface CellOperations {
+  /** Lists the other members in this node’s copy of the roster. Only a full node has one. */
+  roster(): RosterRow[]
+  proveMember(peerId: string, root: string, isOutsider: boolean): Promise<readonly Uint8Array[]>
   status(): Promise<CellDocument>
   /** The read is linearizable, unless `stale` asks for this node's local state. */
   members(options: { stale: boolean }): Promise<CellMemberRow[]>

@@ -19,7 +19,7 @@ import {
   warning,
   type Finding,
 } from '../../base/host/findings.ts'
-import { TOLERATED_AHEAD_MS } from '../clock/index.ts'
+import { TOLERATED_AHEAD_MS } from '../time/index.ts'
 import type { ChainSummary, ValidatorsDocument } from './schemas.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 

@@ -43,7 +43,7 @@ import {
   type Ticket,
 } from '../../../protocols/admission/index.ts'
 import { declareFormat, writableVersion } from '../../base/host/trial.ts'
-import type { TpmGate } from '../../base/host/feature.ts'
+import type { TpmGate } from './invite-hooks.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import type { InviteDocument, InviteRequest } from './routes.ts'
 import { AdmittedPeers } from './admitted-peers.ts'

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
-import { removePeer, removalText } from '../cell/index.ts'
 import { LIGHT_RIGHTS, limitText } from '../../base/host/member-limit.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
@@ -42,13 +41,6 @@ export const register: Register = (program, io) => {
     description: 'connect to a member by its multiaddr, peer id or name',
     examples: ['kairos peer connect /ip4/127.0.0.1/tcp/18790'],
     text: (peer, width) => peersText([peer], width),
-  })
-  routeVerb(peers, io, removePeer, {
-    name: 'rm',
-    arguments: ['peer'],
-    description: 'permanently revoke the certificate of a node (peer id or name), so that it can no longer connect',
-    examples: [`kairos peer rm ${PEER} --reason "disk stolen"`],
-    text: removalText,
   })
 }
 

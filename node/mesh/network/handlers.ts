@@ -1,8 +1,6 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'
-import { listOwnRoster } from '../cell/index.ts'
-import { agreedMembers } from './peers/agreed-members.ts'
 import { answerFullNodes, createCellSearch } from './peers/cell-search.ts'
 import { checkNetwork } from './checks.ts'
 import { lanePortOf } from './lanes/port.ts'
@@ -12,7 +10,6 @@ import type * as routes from './routes.ts'
 
 export function create(node: NodeContext): RunningFeature {
   const { operations, network, metrics } = node
-  network.expectMembers(() => agreedMembers(node))
   observeReach(metrics, network)
   const limits = lanePortOf(network.libp2p)?.limits
   return {
@@ -24,7 +21,7 @@ export function create(node: NodeContext): RunningFeature {
       async *peers({ cell, roster }) {
         yield* typeof cell === 'string' ? await network.peers({ cell }) : await operations.peers()
         if (roster !== undefined && cell === node.membership.self.cell)
-          yield* listOwnRoster(node).filter(({ peerId }) => node.membership.member(peerId) === undefined)
+          yield* operations.cell.roster().filter(({ peerId }) => node.membership.member(peerId) === undefined)
       },
     },
     serveRoutes: (route: typeof routes) => [

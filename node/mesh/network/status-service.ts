@@ -15,7 +15,7 @@ import {
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../../base/host/service.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
-import type { Membership } from '../membership/index.ts'
+import type { Parts } from '../../base/host/node-context.ts'
 import { ticker, type Scheduled, type Task } from '../../base/host/task.ts'
 import { TwinWatch } from './peers/twins.ts'
 
@@ -27,7 +27,7 @@ const EXPIRED: StatusRefusal = { code: 'E_CERT_EXPIRED', message: 'your certific
 export interface StatusServiceInit extends Scheduled {
   libp2p: Libp2p
   logger: ComponentLogger
-  member: Membership['member']
+  member: Parts['membership']['member']
   own(): PeerStatus
   isLowPower?: boolean | undefined
   onStatus(peerId: string, status: PeerStatus): void

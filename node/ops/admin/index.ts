@@ -1,2 +1,2 @@
 // What other features may import from this one.
-export { showLog, stopNode } from './routes.ts'
+export { stopNode } from './routes.ts'

@@ -42,9 +42,6 @@ export const stopNode = defineRoute({
   answers: { document: z.object({ stopping: z.boolean() }) },
 })
 
-/** Level, time, component and message, with the fields of the message. */
-const logLine = z.record(z.string(), z.unknown())
-
 export const setLogLevel = defineRoute({
   method: 'POST',
   path: '/api/v1/log/level',
@@ -57,30 +54,4 @@ export const setLogLevel = defineRoute({
   answers: { document: z.object({ levels: z.record(z.string(), z.string()) }) },
 })
 
-export const showLog = defineRoute({
-  method: 'GET',
-  path: '/api/v1/log',
-  policy: 'admin',
-  peers: FOR_OWNERS,
-  isUnnoted: true,
-  summary: 'The last log lines.',
-  params: nothing,
-  answers: {
-    document: z.object({
-      lines: z.array(logLine),
-      level: z.string().exactOptional().describe('The lowest level that is logged'),
-    }),
-  },
-})
-
-export const tailLog = defineRoute({
-  method: 'GET',
-  path: '/api/v1/log/tail',
-  policy: 'admin',
-  peers: FOR_OWNERS,
-  isUnnoted: true,
-  summary: 'Streams the last log lines, then each new line.',
-  params: nothing,
-  answers: { rows: logLine },
-  live: {},
-})
+export { showLog, tailLog } from '../../base/http/log-routes.ts'

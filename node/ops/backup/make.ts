@@ -16,7 +16,7 @@ import { pinnedBlocks } from './pinned-blocks.ts'
 import { mergedConfig } from '../../base/config/node-config.ts'
 import { placesOf } from './places.ts'
 import type { makeBackup } from './routes.ts'
-import { journal } from '../../sensing/journal/index.ts'
+import { journal } from '../../records/journal/index.ts'
 
 type Options = ParamsOf<typeof makeBackup> & Pick<FetchOptions, 'isForSending'>
 

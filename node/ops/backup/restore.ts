@@ -15,7 +15,7 @@ import type { Paths } from '../../base/config/paths.ts'
 import { writeConfig } from '../../base/config/node-config.ts'
 import type { Workplace } from '../../base/cli/workplace.ts'
 import { ensureDataDirectory, ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
-import { fetchers } from '../../files/external-ipfs/index.ts'
+import { fetchers } from '../../files/ipfs/index.ts'
 import { hasStores } from './archive.ts'
 import { commitRestore, stagedOf } from './commit.ts'
 import { withoutPlaces } from './config-file.ts'
@@ -25,7 +25,7 @@ import { placesOf } from './places.ts'
 import { restoredState } from './state.ts'
 import { hasChain, isWhole, unpack } from './stores.ts'
 import type { Verified } from './verify.ts'
-import { FROM_BACKUP, nameJournalOwner } from '../../sensing/journal/index.ts'
+import { FROM_BACKUP, nameJournalOwner } from '../../records/journal/index.ts'
 
 export interface RestoreInit {
   backup: Verified

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { alerts } from '../alerts/index.ts'
+import { alerts } from '../watch/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { stable } from '../maintenance/index.ts'

@@ -4,7 +4,7 @@ import { defineFeature } from '../../base/host/feature.ts'
 /** Injects a fault into this node for a short time, to rehearse a failure (docs/operate/upkeep.md). */
 export const chaos = defineFeature({
   name: 'chaos',
-  needs: ['stable', 'watch'],
+  needs: ['maintenance', 'watch'],
   helpTopic: 'Upkeep',
   verbs: { chaos: () => import('./cli.ts') },
   config: () => import('./config.ts'),

@@ -1,14 +1,13 @@
 import { stat } from 'node:fs/promises'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { listSeries } from '../alerts/index.ts'
+import { listSeries } from '../watch/index.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { durationArgument, examples, type Register } from '../../base/cli/program.ts'
 import { humanSize, printable, table } from '../../base/cli/text.ts'
 import { forecastOf } from './document.ts'
-import { readRecording, recordingFlags, type RecordingFlags } from './recording.ts'
+import { readRecording, recordingFlags, type RecordingFlags, numberText, spanText } from '../prediction/index.ts'
 import { showForecast, type Forecast } from './routes.ts'
-import { numberText, spanText } from './text.ts'
 
 interface Flags extends RecordingFlags {
   for?: number

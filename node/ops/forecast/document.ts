@@ -1,8 +1,17 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { diskAction, fillingOf, fillingText } from './filling.ts'
-import { forecastSeries, longestHorizon, seasonsOf, type SeriesForecast } from './mix.ts'
+import {
+  diskAction,
+  fillingOf,
+  fillingText,
+  forecastSeries,
+  longestHorizon,
+  seasonsOf,
+  type SeriesForecast,
+  MONTH_MS,
+  numberText,
+  spanText,
+} from '../prediction/index.ts'
 import type { Forecast } from './routes.ts'
-import { MONTH_MS, numberText, spanText } from './text.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS

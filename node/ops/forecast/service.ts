@@ -1,5 +1,5 @@
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { alerts } from '../alerts/index.ts'
+import { alerts } from '../watch/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve } from '../../base/http/serve.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { alerts } from '../alerts/index.ts'
+import { alerts } from '../watch/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { askPeer } from './node-source.ts'
 import type { SurveyedNode } from './survey.ts'

@@ -5,7 +5,7 @@ import type { Stability } from './types.ts'
 
 /** Says whether the mesh is stable, and whether a node can be stopped safely (docs/operate/upkeep.md). */
 export const stable = defineFeature<Stability>({
-  name: 'stable',
+  name: 'maintenance',
   needs: ['watch'],
   helpTopic: 'Upkeep',
   verbs: { stable: () => import('./cli.ts') },

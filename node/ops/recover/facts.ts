@@ -11,7 +11,7 @@ import {
   listWaitingForApproval,
   type ValidatorsDocument,
 } from '../../mesh/chain/index.ts'
-import { TOLERATED_AHEAD_MS } from '../../mesh/clock/index.ts'
+import { TOLERATED_AHEAD_MS } from '../../mesh/time/index.ts'
 import { givenFound, isStranded, listRefusals, rankOf } from '../../mesh/membership/index.ts'
 import { scopeOf } from '../../mesh/network/index.ts'
 import { mayHaveJoinedSince } from './diagnose-trust.ts'

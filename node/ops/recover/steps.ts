@@ -27,7 +27,7 @@ import {
   recoverChain,
   voteOnMotion,
 } from '../../mesh/chain/index.ts'
-import { resetClock, trustClock } from '../../mesh/clock/index.ts'
+import { resetClock, trustClock } from '../../mesh/time-api/index.ts'
 import { placesOf, runRestore } from '../backup/index.ts'
 import { cancelReplacement } from '../replace/index.ts'
 import { keepOn, recoverWith } from './advice.ts'

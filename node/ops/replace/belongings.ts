@@ -14,7 +14,7 @@ import { isOfCell } from '../../mesh/membership/index.ts'
 import { signals } from '../../sensing/signals/index.ts'
 import { exportSignals, hasConsented } from './predecessor.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
-import { journal } from '../../sensing/journal/index.ts'
+import { journal } from '../../records/journal/index.ts'
 
 const ASK_TIMEOUT_MS = 15_000
 const MAX_ROWS = 1024

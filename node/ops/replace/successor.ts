@@ -27,7 +27,7 @@ import { takeBelongings } from './belongings.ts'
 import { faultOf, pinPages, takeCopies, takeCopy, type Taking } from './copies.ts'
 import { absenceOf, findPromotionObstacle, obstacleOf, type Party, type ReplacementFacts } from './decisions.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
-import { journal } from '../../sensing/journal/index.ts'
+import { journal } from '../../records/journal/index.ts'
 
 /** The old member goes on working, so it is asked again if its hand-over is older than this. */
 const FRESH_MS = 30_000

@@ -6,7 +6,7 @@ import { hasUpdates } from './places.ts'
 /** Installs signed releases on one node at a time, and goes back if a node does not return (docs/features/updates.md). */
 export const update = defineFeature({
   name: 'update',
-  needs: ['stable'],
+  needs: ['maintenance'],
   helpTopic: 'Upkeep',
   verbs: { update: () => import('./cli.ts') },
   otherNames: { upgrade: 'update apply CID' },

@@ -10,7 +10,6 @@ import { narrowTable } from '../../base/cli/narrow.ts'
 import { humanDuration, list } from '../../base/cli/text.ts'
 import { watch } from '../../base/cli/watch.ts'
 import { registerCoherenceAnalyze } from './analyze/cli.ts'
-import { registerHistory } from './cli-history.ts'
 
 export const register: Register = (program, io) => {
   const coherence = program
@@ -18,7 +17,6 @@ export const register: Register = (program, io) => {
     .description('show T_sync and T_global, of the sensors or of the machines’ clocks, and analyse recordings')
   examples(coherence, 'kairos coherence', 'kairos coherence history --json')
   registerLive(coherence, io)
-  registerHistory(coherence, io)
   registerCoherenceAnalyze(coherence, io)
 }
 

@@ -9,9 +9,16 @@ export type { MeasuredFrequency, MeshReading } from './mesh-reading.ts'
 export type { HeardSites } from './outlook.ts'
 export { syncOverview, type SyncOverview } from './overview/schema.ts'
 export { describeGlobal, describeRow, describeSelf, formatT } from './overview/words.ts'
-export { showCoherence, showOverview } from './routes.ts'
+export { showCoherence, showOverview, coherenceHistory } from './routes.ts'
 export { SavedState } from './saved-state.ts'
-export { coherenceValue, globalCoherence, standing, type CoherenceValue, type LockStatus } from './schemas.ts'
+export {
+  coherenceValue,
+  globalCoherence,
+  standing,
+  type CoherenceValue,
+  type LockStatus,
+  type CoherencePoint,
+} from './schemas.ts'
 export type { CoherenceService, Feed } from './service.ts'
 export { sampleShapeOf, shortestWindow, signalConfig, type Windows } from './settings.ts'
 export type { ListedEvent } from './signed-events.ts'

@@ -2,7 +2,7 @@ import { defineFeature } from '../../base/host/feature.ts'
 
 /** Serves kept readings over Prometheus's remote read (docs/features/dashboards.md). */
 export const remoteRead = defineFeature({
-  name: 'prometheus',
+  name: 'remote-read',
   needs: ['readings'],
   roles: ['full', 'light'],
   routes: () => import('./routes.ts'),

@@ -26,7 +26,7 @@ import {
   type TokenRecord,
 } from './commands.ts'
 import { rightText, type Right } from '../../base/http/right-list.ts'
-import { requireTrustedTime } from '../../mesh/clock/index.ts'
+import { requireTrustedTime } from '../../mesh/time/index.ts'
 import type { IssuedToken, TokenRow } from './routes.ts'
 import { keyHash, recordName } from './token-status.ts'
 import { mintToken } from './token.ts'

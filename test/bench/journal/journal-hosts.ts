@@ -1,5 +1,5 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import { entriesFrom } from '../../unit/sensing/journal/entries.ts'
+import { entriesFrom } from '../../unit/records/journal/entries.ts'
 import { journalOf, showJournal } from '../../helpers/sensing/journal-host.ts'
 import { startLibp2p } from '../../helpers/network/libp2p-pair.ts'
 

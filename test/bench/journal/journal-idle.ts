@@ -2,10 +2,10 @@ import { join } from 'node:path'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import { Journal } from '../../../node/sensing/journal/journal.ts'
-import { JournalStore } from '../../../node/sensing/journal/store.ts'
+import { Journal } from '../../../node/records/journal/journal.ts'
+import { JournalStore } from '../../../node/records/journal/store.ts'
 import { openDatabase } from '../../../node/base/storage/database.ts'
-import { entriesFrom } from '../../unit/sensing/journal/entries.ts'
+import { entriesFrom } from '../../unit/records/journal/entries.ts'
 import type { Figure } from '../figure.ts'
 
 const STEP_MS = 60_000

@@ -356,7 +356,7 @@ const SENSING: Record<string, Data> = {
       assert.deepEqual(rooms?.toSorted(), cell.has.content ? ['cellar', 'hall'] : ['cellar'])
     },
   },
-  prometheus: {
+  'remote-read': {
     async use(cell) {
       assert.ok((await readRemotely(cell, 'home')).includes('cellar'))
     },
@@ -402,7 +402,7 @@ const OPERATIONS: Record<string, Data> = {
   status: answers('doctor --all', /cell/),
   admin: answers('config validate', /valid/),
   tasks: answers('task ls', /coherence history/),
-  stable: answers('stable check', /The mesh is/),
+  maintenance: answers('stable check', /The mesh is/),
   backup: {
     use: (cell) => cell.did(`backup -o ${cell.newPath()}${cell.has.content ? '' : ' --no-content'}`),
   },
@@ -416,7 +416,8 @@ export const WITHOUT_DATA = [
   'time',
   'time-api',
   'monitoring',
-  'transports',
+  'rpc',
+  'read',
   'network',
   'webrtc',
   'query',

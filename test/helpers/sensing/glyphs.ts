@@ -1,7 +1,7 @@
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
-import { blockOf, signed } from '../../../node/sensing/glyphs/block.ts'
-import type { Glyph, GlyphDraft } from '../../../node/sensing/glyphs/schema.ts'
+import { blockOf, signed } from '../../../node/records/glyphs/block.ts'
+import type { Glyph, GlyphDraft } from '../../../node/records/glyphs/schema.ts'
 
 const KEY = await generateKeyPair('Ed25519')
 

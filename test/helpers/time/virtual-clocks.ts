@@ -1,5 +1,5 @@
-import { Discipline, type Moment, type Roster } from '../../../node/mesh/clock/mesh/discipline.ts'
-import { timeAt } from '../../../node/mesh/clock/mesh/line.ts'
+import { Discipline, type Moment, type Roster } from '../../../node/mesh/time/mesh/discipline.ts'
+import { timeAt } from '../../../node/mesh/time/mesh/line.ts'
 import type { ClockState, Exchange } from '../../../protocols/time/index.ts'
 
 const UTC_AT_ZERO = Date.UTC(2027, 0, 1)

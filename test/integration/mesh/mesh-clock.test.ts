@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
-import { decodeStamp, stampFile } from '../../../node/mesh/clock/stamp.ts'
+import { decodeStamp, stampFile } from '../../../node/mesh/time-api/stamp.ts'
 import { clockOff } from '../../helpers/cell/cell-faults.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { document, eventually } from '../../helpers/processes.ts'

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { readFile } from 'node:fs/promises'
 import { connect } from 'node:tls'
-import { decodeStamp } from '../../../node/mesh/clock/stamp.ts'
+import { decodeStamp } from '../../../node/mesh/time-api/stamp.ts'
 import { Calendar, DAY_MS } from '../../helpers/time/calendar.ts'
 import { eventually, Stage, type RunningProcess } from '../../helpers/processes.ts'
 

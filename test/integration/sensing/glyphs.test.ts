@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { appendFile, mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { GlyphDocument } from '../../../node/sensing/glyphs/routes.ts'
+import type { GlyphDocument } from '../../../node/records/glyphs/routes.ts'
 import type { PinDocument, PinListDocument } from '../../../node/app/start/operations.ts'
 import { ROOT } from '../../helpers/kairos.ts'
 import { LONGEST_START_MS, Stage } from '../../helpers/processes.ts'

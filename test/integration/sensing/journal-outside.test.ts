@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { readFile } from 'node:fs/promises'
-import type { JournalHead } from '../../../node/sensing/journal/schemas.ts'
-import type { LogRow } from '../../../node/sensing/witness/schemas.ts'
+import type { JournalHead } from '../../../node/records/journal/schemas.ts'
+import type { LogRow } from '../../../node/records/witness/schemas.ts'
 import { kairos } from '../../helpers/kairos.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 

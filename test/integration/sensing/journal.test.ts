@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { cp, readFile, rm, writeFile } from 'node:fs/promises'
-import type { JournalHead, JournalRow, MemoryDocument, WitnessRow } from '../../../node/sensing/journal/schemas.ts'
+import type { JournalHead, JournalRow, MemoryDocument, WitnessRow } from '../../../node/records/journal/schemas.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 

@@ -1,6 +1,6 @@
 import { connect } from 'node:net'
 import { expect } from 'chai'
-import { METHODS } from '../../../node/state/etcd-api/messages.ts'
+import { METHODS } from '../../../node/state/etcd/messages.ts'
 import { endpointOf, EtcdClient, linesOf, openRequest, requestJson } from '../../helpers/keys/etcd-client.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { inFull } from '../../helpers/in-full.ts'

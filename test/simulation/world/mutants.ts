@@ -101,7 +101,7 @@ export const MUTANTS: Record<string, Mutant> = {
   },
   'one-guessed-time': {
     changes: [
-      ['node/mesh/clock/guarded-clock.ts', /return Math\.floor\(Math\.max\(this\.#system, .*/, 'return this.now()'],
+      ['node/mesh/time/guarded-clock.ts', /return Math\.floor\(Math\.max\(this\.#system, .*/, 'return this.now()'],
     ],
     check: /an expired token is admitted/,
   },
@@ -114,7 +114,7 @@ export const MUTANTS: Record<string, Mutant> = {
     check: /a version leaves the history early/,
   },
   'unguarded-old-date': {
-    changes: [['node/mesh/clock/guarded-clock.ts', 'aheadMs < -TOLERATED_AHEAD_MS', 'false']],
+    changes: [['node/mesh/time/guarded-clock.ts', 'aheadMs < -TOLERATED_AHEAD_MS', 'false']],
     check: /doctor overlooks a wrong date/,
   },
   'unmounted-drive-deletes': {

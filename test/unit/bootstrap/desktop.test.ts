@@ -19,7 +19,7 @@ import {
 } from '../../../bootstrap/desktop/controller/status.ts'
 import { findCause } from '../../../node/files/folders/sync/causes.ts'
 import type { Preview } from '../../../node/mesh/membership/preview.ts'
-import type { Alert } from '../../../node/ops/alerts/routes.ts'
+import type { Alert } from '../../../node/ops/watch/routes.ts'
 
 const folder = (more: Partial<Folder> = {}): Folder => ({
   id: 'a',

@@ -7,8 +7,8 @@ describe('the hints of Kubo’s API', () => {
   it('name only commands that exist', async () => {
     const reference = await read('docs/reference/commands.md')
     const commands = [...reference.matchAll(/^#+ `?(?:kairos )?([a-z -]+)`?$/gm)].map(([, name]) => name)
-    const files = await readdir(new URL('../../../node/files/kubo-api', import.meta.url))
-    const source = (await Promise.all(files.map((file) => read(`node/files/kubo-api/${file}`)))).join('')
+    const files = await readdir(new URL('../../../node/files/kubo', import.meta.url))
+    const source = (await Promise.all(files.map((file) => read(`node/files/kubo/${file}`)))).join('')
     const named = [...source.matchAll(/`kairos((?: [a-z][a-z-]*)+)/g)].map(([, words]) => words.trim())
     expect(named).to.include('peer ls')
     expect(named.filter((name) => name !== 'help' && !commands.includes(name))).to.deep.equal([])

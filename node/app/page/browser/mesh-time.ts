@@ -1,4 +1,4 @@
-import type { showTime, TimeDocument } from '../../../mesh/clock/routes.ts'
+import type { showTime, TimeDocument } from '../../../mesh/time-api/routes.ts'
 import { get } from './api.ts'
 
 const EXCHANGES = 5

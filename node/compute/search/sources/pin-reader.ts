@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { checkName } from '../../../../protocols/shared/content-path.ts'
 import { decodeNode, readFile, type Content, type GetBlock, type UnixFsNode } from '../../../files/content/index.ts'
-import { glyphIn } from '../../../sensing/glyphs/index.ts'
+import { glyphIn } from '../../../records/glyphs/index.ts'
 import { kindOf } from '../documents/kinds.ts'
 import { hasBinaryName } from '../text/decode.ts'
 import type { Pinned } from './catalog.ts'

@@ -3,7 +3,6 @@ import { isNamed } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { names } from '../../names/index.ts'
 import { pinCidOf } from '../documents.ts'
 import { markedPin, markedStatus } from '../marks/marked-documents.ts'
 import {
@@ -18,7 +17,7 @@ import type { MarkOptions, PinDocument, PinOptions, PinStatusDocument, PinWait }
 import { untilPinned } from '../wait.ts'
 import { pinsOf } from '../unavailable.ts'
 import { publishingRisk, requirePublishable, sharingRisk } from '../marks/publishable.ts'
-import { outsideIpfs } from '../optional.ts'
+import { outsideIpfs, pinNames } from '../optional.ts'
 
 const LOOK_MS = 20
 
@@ -87,8 +86,8 @@ async function addPublished(
  */
 export async function requireOwnPath(node: NodeContext, path: string, cid: string, signal: AbortSignal): Promise<void> {
   if (node.cellState === undefined || (await sharingRisk(node, cid, signal)) !== undefined) return
-  const plain = isNamed(path) ? await node.use(names).resolvePath(path, signal) : path
-  const isForeign = isNamed(path) && node.use(names).isForeign(path)
+  const plain = isNamed(path) ? await node.use(pinNames).resolvePath(path, signal) : path
+  const isForeign = isNamed(path) && node.use(pinNames).isForeign(path)
   if (!isForeign && (await sharingRisk(node, plain, signal)) === undefined) return
   throw new CodedError('E_INVALID_INPUT', `${path} is not this cell’s own, but it leads to its content ${cid}`, {
     hint: 'it is pinned, but no other cell has got it; if you mean that content, repeat the command with its CID',
@@ -97,7 +96,7 @@ export async function requireOwnPath(node: NodeContext, path: string, cid: strin
 
 /** The owner of a foreign name could make it point to private content. */
 async function resolveName(node: NodeContext, path: string, isConfirmed: boolean, signal: AbortSignal) {
-  const { isForeign, resolvePath } = node.use(names)
+  const { isForeign, resolvePath } = node.use(pinNames)
   const resolved = await resolvePath(path, signal)
   if (isConfirmed || !isForeign(path)) return resolved
   throw new CodedError('E_INVALID_INPUT', `${path} is somebody else's name, and may point to private content`, {
@@ -109,7 +108,7 @@ async function resolveOutside(node: NodeContext, path: string, signal: AbortSign
   const outside = await node.load(outsideIpfs)
   outside.requireSources()
   if (!isNamed(path)) return pinCidOf(await outside.resolve(path, signal))
-  const { ipns, resolvePath } = node.use(names)
+  const { ipns, resolvePath } = node.use(pinNames)
   await ipns.fetchOutside(path, signal)
   return pinCidOf(await outside.resolve(await resolvePath(path, signal), signal))
 }

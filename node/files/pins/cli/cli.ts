@@ -38,7 +38,7 @@ import { pinText, pinsText, remainingText, statusText, planText } from '../text.
 import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, type WaitFlags } from './cli-flags.ts'
 import { showWaiting } from './cli-waiting.ts'
 import { contentPath, isNamed } from '../../../../protocols/shared/content-path.ts'
-import { followName, unfollowName } from '../../names/index.ts'
+import { followName, unfollowName } from '../follow-routes.ts'
 import { contentMeant, versionsOf } from '../meant.ts'
 import type { GivenParams } from '../../../base/http/route.ts'
 import { askRole, noteOwnView, type OwnView } from '../../../base/cli/own-view.ts'

@@ -1,16 +1,7 @@
 // The query `roster`, by which a node without the state of a cell reads entries of its roster.
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
-import {
-  entryRecord,
-  MAX_MEMBERS,
-  newNames,
-  hasProofSecret,
-  peerIdSchema,
-  proofOf,
-  root,
-  rosterKey,
-} from '../../../../consensus/cell-state/index.ts'
+import { entryRecord, MAX_MEMBERS, newNames, peerIdSchema, rosterKey } from '../../../../consensus/cell-state/index.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { entryIn, MAX_PATH } from '../../../../consensus/light/state-entry.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
@@ -18,7 +9,6 @@ import { query } from '../../../../protocols/query/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Asker } from '../../../base/host/query-topic.ts'
-import { beginSalting, provableAt } from '../../cell/index.ts'
 import type { Answer, RosterNetwork } from './learned-entries.ts'
 import { entryOf } from './short-entry.ts'
 
@@ -42,7 +32,7 @@ const bytesOf = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 
  * With `renamed`, it yields only the names that differ from the certificates.
  */
 export async function* answerRoster(
-  { cellState, membership }: Pick<NodeContext, 'cellState' | 'membership'>,
+  { cellState, membership, operations }: Pick<NodeContext, 'cellState' | 'membership' | 'operations'>,
   params: unknown,
   asker: Asker,
 ): AsyncGenerator<unknown> {
@@ -58,13 +48,8 @@ export async function* answerRoster(
     const { certificate: _, ...shown } = entry
     yield { peerId, ...shown, entry: base64(entryRecord.encode(entry)) }
   }
-  if (peer === undefined || wanted === undefined || cellState?.attested === undefined) return
-  const provable = await provableAt(cellState, cellState.attested)
-  if (cidText(root(provable.tree).bytes) !== wanted) return
-  // Without a secret, the blocks of a path hold other entries of the state too.
-  if (asker.isOutsider === true && !hasProofSecret(provable.state))
-    return void beginSalting(cellState).catch(() => undefined)
-  const path = proofOf(provable, rosterKey(peer))
+  if (peer === undefined || wanted === undefined) return
+  const path = await operations.cell.proveMember(peer, wanted, asker.isOutsider === true)
   if (path.every(({ length }) => length <= MAX_BLOCK_BYTES)) for (const block of path) yield { block: base64(block) }
 }
 

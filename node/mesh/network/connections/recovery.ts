@@ -1,6 +1,6 @@
 import type { Member } from '../../../../protocols/admission/index.ts'
 import type { Service } from '../../../base/host/service.ts'
-import type { Membership } from '../../membership/index.ts'
+import type { Parts } from '../../../base/host/node-context.ts'
 import { HostChanges } from './host-changes.ts'
 import { Liveness, type LivenessInit } from './liveness.ts'
 import type { Reconnect } from './reconnect.ts'
@@ -11,7 +11,7 @@ const LOW_POWER_TICK_MS = 3000
 const LOW_POWER_LOOK_MS = 7500
 
 export interface RecoveryInit extends Pick<LivenessInit, 'libp2p' | 'logger' | 'scheduler'> {
-  membership: Pick<Membership, 'self' | 'member'>
+  membership: Pick<Parts['membership'], 'self' | 'member'>
   reconnect: Pick<Reconnect, 'hurry' | 'dependOn'>
   /** The peer ids of the members through which this node is reached. */
   relays(): string[]

@@ -1,4 +1,4 @@
-import { showLog } from '../../admin/index.ts'
+import { showLog } from '../../../base/http/log-routes.ts'
 import { showValidators } from '../../../mesh/chain/index.ts'
 import { showCoherence } from '../../../sensing/coherence/index.ts'
 import { listPeers } from '../../../mesh/network/index.ts'

@@ -5,7 +5,7 @@ import { cuesBetween } from '../../../../node/app/page/browser/rooms/practice/cu
 import { inStep } from '../../../../node/app/page/browser/rooms/practice/in-step.ts'
 import { LEAST_BREATHS, Listening } from '../../../../node/app/page/browser/rooms/practice/listening.ts'
 import { intervalsOf, MAX_BYTES } from '../../../../node/app/page/browser/rooms/practice/recording.ts'
-import { pacedBreath } from '../../../../node/sensing/glyphs/breath.ts'
+import { pacedBreath } from '../../../../node/records/glyphs/breath.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 
 const CYCLE_S = 10

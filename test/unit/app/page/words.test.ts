@@ -10,8 +10,8 @@ const NODE = new URL('../../../../node/', import.meta.url)
 const SHARED = [
   'base/cli/rhythm-text.ts',
   'sensing/coherence/overview/words.ts',
-  'sensing/journal/sentences.ts',
-  'sensing/journal/deeds.ts',
+  'records/journal/sentences.ts',
+  'records/journal/deeds.ts',
 ]
 
 describe('the texts of the page', () => {

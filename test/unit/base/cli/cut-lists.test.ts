@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { MAX_GRANTS } from '../../../../consensus/cell-state/index.ts'
-import { MAX_LISTED_WITNESSES } from '../../../../node/sensing/journal/visits.ts'
+import { MAX_LISTED_WITNESSES } from '../../../../node/records/journal/visits.ts'
 import { answeredWith } from '../../../helpers/api/canned-api.ts'
 import { EPOCH_ROW } from '../../../helpers/chain/fake-chain-operations.ts'
 

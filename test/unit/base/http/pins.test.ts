@@ -1,7 +1,8 @@
 import { expect } from 'chai'
 import type { Api } from '../../../../node/base/http/server.ts'
 import type { Operations, PinExportRow } from '../../../../node/app/start/operations.ts'
-import { NO_PINS, NO_REPO } from '../../../../node/files/pins/unavailable.ts'
+import { NO_CONTENT } from '../../../../node/files/content/disabled.ts'
+import { NO_PINS } from '../../../../node/files/pins/unavailable.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { statusDocument } from '../../../helpers/content/fake-pins.ts'
@@ -119,7 +120,7 @@ describe('API of pins', () => {
   inFull.it('gives what an operation refuses its status', async () => {
     const { get } = await start()
     expect(problem(await get('/pins/get?path=nonsense')).slice(0, 2)).to.deep.equal([400, 'E_CID_INVALID'])
-    const refusing = await start({ pins: NO_PINS, repo: NO_REPO })
+    const refusing = await start({ pins: NO_PINS, repo: NO_CONTENT.repo })
     for (const path of ['/pins', `/pins/status?path=${FAKE_CID}`, '/pins/plan', '/state/export', '/repo'])
       expect(problem(await refusing.get(path)).slice(0, 2), path).to.deep.equal([409, 'E_NOT_IN_ROLE'])
     expect(problem(await refusing.post('/repo/gc', {})).slice(0, 2)).to.deep.equal([409, 'E_NOT_IN_ROLE'])

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { subjectOf, subjectParameters } from '../../../../node/base/http/subject.ts'
-import { DEEDS } from '../../../../node/sensing/journal/deeds.ts'
+import { DEEDS } from '../../../../node/records/journal/deeds.ts'
 import { ROUTES } from '../../../helpers/api/routes.ts'
 
 /** Calls whose parameters name no single thing. */

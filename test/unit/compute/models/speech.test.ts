@@ -10,7 +10,7 @@ import { idsOf, phonemesOf } from '../../../../node/compute/models/engines/phone
 import { startPiper } from '../../../../node/compute/models/engines/piper.ts'
 import { readVoice } from '../../../../node/compute/models/engines/voice.ts'
 import { localModel } from '../../../../node/compute/models/folder.ts'
-import { sentencesOf, spokenText } from '../../../../node/sensing/glyphs/spoken.ts'
+import { sentencesOf, spokenText } from '../../../../node/records/glyphs/spoken.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { FAKE_STEP, installFakeEspeak, installFakeRuntime, writeFakeVoice } from '../../../helpers/sensing/voice.ts'
 

@@ -18,6 +18,7 @@ import {
   takeOver,
 } from '../../../../consensus/cell-state/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
+import { proveMember } from '../../../../node/mesh/cell/members/member-proof.ts'
 import { answerRoster, readAnswer } from '../../../../node/mesh/membership/roster/roster-queries.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { bytes, peer, Replica } from './cell.ts'
@@ -137,7 +138,7 @@ describe('the roster of a cell', () => {
     const ask = (isOutsider) => {
       const membership = { verifier: { roster: { hasState: true, entry: cell.entryOf } } }
       const rows = answerRoster(
-        { cellState: { attested }, membership },
+        { membership, operations: { cell: { proveMember: (...asked) => proveMember({ attested }, ...asked) } } },
         { peer: A, root: cidText(top) },
         { peer: D, isOutsider },
       )

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
-import { section as ipfsSection } from '../../../../node/files/external-ipfs/config.ts'
-import { DnsLinks } from '../../../../node/files/external-ipfs/dnslink.ts'
+import { section as ipfsSection } from '../../../../node/files/ipfs/config.ts'
+import { DnsLinks } from '../../../../node/files/ipfs/dnslink.ts'
 import { Access } from '../../../../node/files/gateway/access.ts'
 import { GatewayApp } from '../../../../node/files/gateway/app.ts'
 import { section } from '../../../../node/files/gateway/config.ts'

@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream'
 import { expect } from 'chai'
-import { DagFetch } from '../../../../node/files/external-ipfs/dag-fetch.ts'
-import { Sources } from '../../../../node/files/external-ipfs/sources.ts'
+import { DagFetch } from '../../../../node/files/ipfs/dag-fetch.ts'
+import { Sources } from '../../../../node/files/ipfs/sources.ts'
 import { block, carOf, directory, startSource } from '../../../helpers/content/gateway.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 

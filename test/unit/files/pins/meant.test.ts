@@ -3,7 +3,7 @@ import type { Client } from '../../../../node/base/cli/client.ts'
 import { showId } from '../../../../node/base/http/identity-routes.ts'
 import { contentMeant } from '../../../../node/files/pins/meant.ts'
 import type { PinDocument } from '../../../../node/files/pins/schemas.ts'
-import { glyphMeant } from '../../../../node/sensing/glyphs/meant.ts'
+import { glyphMeant } from '../../../../node/records/glyphs/meant.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { pinDocument } from '../../../helpers/content/fake-pins.ts'
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { Draft } from '../../../../consensus/cell-state/draft.ts'
 import { initialState } from '../../../../consensus/cell-state/index.ts'
-import { alertMap } from '../../../../node/ops/alerts/commands.ts'
+import { alertMap } from '../../../../node/ops/watch/commands.ts'
 import { notesOnSealed, restoredState } from '../../../../node/ops/backup/state.ts'
 import { backupOf } from '../../../helpers/cell/backup-of.ts'
 import { channelMap } from '../../../../node/ops/channels/index.ts'

@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { create } from '../../../../node/sensing/rollups/service.ts'
 import { Rollups } from '../../../../node/sensing/rollups/store.ts'
-import { Demand, recommendedReplicas, STEP_MS } from '../../../../node/ops/autoscale/demand.ts'
+import { Demand, recommendedReplicas, STEP_MS } from '../../../../node/ops/scale/demand.ts'
 import { openDatabase } from '../../../../node/base/storage/database.ts'
 import { Stage } from '../../../helpers/processes.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'

@@ -1,5 +1,5 @@
 import { forecastOf, KINDS } from '../../../../../ops/forecast/document.ts'
-import { longestHorizon } from '../../../../../ops/forecast/mix.ts'
+import { longestHorizon } from '../../../../../ops/prediction/mix.ts'
 import type { Forecast } from '../../../../../ops/forecast/routes.ts'
 
 export type CachedSeries = Pick<Forecast, 'series' | 'stepS' | 'startMs' | 'history'> & { horizon: number }

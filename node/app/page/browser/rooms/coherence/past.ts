@@ -1,6 +1,6 @@
 import type { listEpochs } from '../../../../../mesh/chain/routes.ts'
-import type { journalHistory } from '../../../../../sensing/journal/routes.ts'
-import type { HistoryRow } from '../../../../../sensing/journal/schemas.ts'
+import type { journalHistory } from '../../../../../records/journal/routes.ts'
+import type { HistoryRow } from '../../../../../records/journal/schemas.ts'
 import { ApiError, isAway, list } from '../../api.ts'
 
 /** The history of one node over a range, or the reason why it is not available. */

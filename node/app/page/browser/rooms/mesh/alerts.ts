@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { Alert, silenceAlert } from '../../../../../ops/alerts/routes.ts'
+import type { Alert, silenceAlert } from '../../../../../ops/watch/routes.ts'
 import { post } from '../../api.ts'
 import { date } from '../../format.ts'
 import { Action } from '../../action.ts'

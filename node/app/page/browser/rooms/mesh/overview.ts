@@ -1,4 +1,4 @@
-import type { Alert } from '../../../../../ops/alerts/routes.ts'
+import type { Alert } from '../../../../../ops/watch/routes.ts'
 import type { ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
 import type { SyncOverview, SyncRow } from '../../../../../sensing/coherence/overview/schema.ts'
 import { describeRow } from '../../../../../sensing/coherence/overview/words.ts'

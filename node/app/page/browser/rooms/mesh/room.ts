@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { listAlerts } from '../../../../../ops/alerts/routes.ts'
+import type { listAlerts } from '../../../../../ops/watch/routes.ts'
 import type { listMembers } from '../../../../../mesh/cell/routes.ts'
 import type { showValidators } from '../../../../../mesh/chain/routes.ts'
 import { describeSource, formatSyncState, formatT } from '../../../../../sensing/coherence/overview/words.ts'

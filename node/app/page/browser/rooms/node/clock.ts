@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { listTimeSources, TimeSource } from '../../../../../mesh/clock/routes.ts'
+import type { listTimeSources, TimeSource } from '../../../../../mesh/time-api/routes.ts'
 import { get } from '../../api.ts'
 import { decimal } from '../../format.ts'
 import { Live } from '../../live.ts'

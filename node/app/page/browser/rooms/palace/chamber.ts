@@ -1,7 +1,7 @@
 /** Loads one room of the palace, which the code calls a chamber to tell it from the rooms of the page. */
 import type { Hit } from '../../../../../compute/search/routes.ts'
 import type { listFolders } from '../../../../../files/folders/device/routes.ts'
-import type { listGlyphs } from '../../../../../sensing/glyphs/routes.ts'
+import type { listGlyphs } from '../../../../../records/glyphs/routes.ts'
 import { get, list, type ApiError } from '../../api.ts'
 import { date, shortCid } from '../../format.ts'
 import { keep, recall } from '../../kept.ts'

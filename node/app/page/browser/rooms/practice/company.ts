@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { hidePractice, Person, showPractice } from '../../../../../ops/practice/company/routes.ts'
+import type { hidePractice, Person, showPractice } from '../../../../practice/company/routes.ts'
 import type { queryMesh, QueryRow } from '../../../../../ops/query/routes.ts'
 import { post, queryOf, refusalOf, send, type ApiError } from '../../api.ts'
 import { decimal } from '../../format.ts'

@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { Gathering, listGatherings } from '../../../../../ops/practice/gatherings/routes.ts'
+import type { Gathering, listGatherings } from '../../../../practice/gatherings/routes.ts'
 import { get } from '../../api.ts'
 import { PageElement } from '../../element.ts'
 import { date, duration } from '../../format.ts'

@@ -1,4 +1,4 @@
-import type { Person } from '../../../../../ops/practice/company/routes.ts'
+import type { Person } from '../../../../practice/company/routes.ts'
 
 export type Phasor = NonNullable<Person['phasor']>
 

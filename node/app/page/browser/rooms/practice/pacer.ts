@@ -1,5 +1,5 @@
 import { html, svg, type TemplateResult } from 'lit'
-import type { GlyphDocument } from '../../../../../sensing/glyphs/routes.ts'
+import type { GlyphDocument } from '../../../../../records/glyphs/routes.ts'
 import { queryOf } from '../../api.ts'
 import { cycleOf, momentOf, type Breath } from './breath.ts'
 import { t } from '../../words.ts'

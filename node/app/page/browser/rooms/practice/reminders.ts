@@ -5,7 +5,7 @@ import type {
   listReminders,
   Reminder,
   removeReminder,
-} from '../../../../../ops/practice/reminders/routes.ts'
+} from '../../../../practice/reminders/routes.ts'
 import { bytes, get, post } from '../../api.ts'
 import { events } from '../../events.ts'
 import { date } from '../../format.ts'

@@ -5,8 +5,8 @@ import type {
   GlyphDocument,
   GlyphRow,
   listGlyphs,
-} from '../../../../../sensing/glyphs/routes.ts'
-import type { suggestGlyphs } from '../../../../../ops/practice/suggestions/routes.ts'
+} from '../../../../../records/glyphs/routes.ts'
+import type { suggestGlyphs } from '../../../../practice/suggestions/routes.ts'
 import { get, list, post } from '../../api.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'

@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import { pacedBreath } from '../../../../../sensing/glyphs/breath.ts'
-import type { GlyphDocument } from '../../../../../sensing/glyphs/routes.ts'
+import { pacedBreath } from '../../../../../records/glyphs/breath.ts'
+import type { GlyphDocument } from '../../../../../records/glyphs/routes.ts'
 import { isAway } from '../../api.ts'
 import { chance, decimal, duration } from '../../format.ts'
 import { Action } from '../../action.ts'

@@ -1,6 +1,6 @@
 import { html, nothing, type PropertyValues, type TemplateResult } from 'lit'
-import type { Glyph } from '../../../../../sensing/glyphs/schema.ts'
-import { sentencesOf, spokenText } from '../../../../../sensing/glyphs/spoken.ts'
+import type { Glyph } from '../../../../../records/glyphs/schema.ts'
+import { sentencesOf, spokenText } from '../../../../../records/glyphs/spoken.ts'
 import { Action } from '../../action.ts'
 import { problem } from '../../room.ts'
 import { t } from '../../words.ts'

@@ -1,0 +1,82 @@
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { mediaTypeOf } from '../../../base/http/media-type.ts'
+import { CAR_TYPE, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE, type ParamsOf } from '../../../base/http/route.ts'
+import { serve, type Call, type Handler } from '../../../base/http/serve.ts'
+import { readHandedFile, kuboLayout, readMultipart, cleanPath, readTar, type AddEntry } from '../../content/index.ts'
+import { outsideIpfs } from '../optional.ts'
+import type { PinOptions } from '../schemas.ts'
+import type { PinningAddOptions } from '../types.ts'
+import { addOpenly } from './add-openly.ts'
+import { addContent } from './add-route.ts'
+
+/** Reads what `add` has sent, stores it and pins it. */
+export function serveAdding(node: NodeContext): Handler {
+  return serve(addContent, (call) => {
+    const add = () => node.operations.content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
+    const { public: isPublic, share, sharedName, with: keepers } = call.params
+    const rows = isPublic || share || sharedName || keepers ? addOpenly(node, call, add) : add()
+    return call.params.pin === undefined ? withoutPins(rows) : rows
+  })
+}
+
+/** A program that has not asked about pins finds the root's CID in the last row. */
+async function* withoutPins<Row extends object>(rows: AsyncIterable<Row>): AsyncIterable<Row> {
+  for await (const row of rows) if (!('pin' in row)) yield row
+}
+
+type AddParams = ParamsOf<typeof addContent>
+
+function entriesOf(call: Call<AddParams>): AsyncIterable<AddEntry> {
+  if (isOf(call, MULTIPART_TYPE)) return readMultipart(call.upload(), call.header('content-type'))
+  return isOf(call, TAR_TYPE)
+    ? readTar(call.upload(), call.params.preserveMode || call.params.preserveMtime)
+    : oneFile(call)
+}
+
+function isOf(call: Call<AddParams>, type: string): boolean {
+  return mediaTypeOf(call.header('content-type')) === type
+}
+
+async function* oneFile(call: Call<AddParams>): AsyncIterable<AddEntry> {
+  yield { path: cleanPath(call.params.name), content: isOf(call, PATH_TYPE) ? readHandedFile(call) : call.upload() }
+}
+
+function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptions {
+  const { name, wrap, pin = true, pinName, wait, waitCopies, waitTimeoutMs, public: isPublic, ...rest } = call.params
+  const {
+    cidVersion,
+    rawLeaves,
+    chunker,
+    preserveMode,
+    preserveMtime,
+    share,
+    sharedName,
+    with: keepers,
+    ...given
+  } = rest
+  const layout = kuboLayout({ cidVersion, rawLeaves, chunker, preserveMode, preserveMtime })
+  const watchArchive = async () => (await node.load(outsideIpfs)).watchArchive()
+  const archive = {
+    car: true as const,
+    watchArchive,
+    ...((isPublic || share || sharedName || keepers) && { isSelfContained: true as const }),
+  }
+  // The one file of a request has one of these names if it has none.
+  const notesNames = pin && (isOf(call, TAR_TYPE) || isOf(call, MULTIPART_TYPE) || !['file', 'stdin'].includes(name))
+  const added = {
+    ...(notesNames && { notesNames }),
+    wrapWithDirectory: wrap,
+    ...(layout && { layout }),
+    ...(isOf(call, CAR_TYPE) && archive),
+  }
+  if (!pin) return added
+  const options: PinOptions = {
+    ...(pinName !== undefined && { name: pinName }),
+    ...given,
+    ...(isPublic && { publishes: true, marksPublic: true }),
+  }
+  if (!wait) return { ...added, pin: options }
+  const copies = waitCopies === undefined ? {} : { copies: waitCopies }
+  const timeout = waitTimeoutMs === undefined ? {} : { timeoutMs: waitTimeoutMs }
+  return { ...added, pin: options, wait: { ...copies, ...timeout } }
+}

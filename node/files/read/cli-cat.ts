@@ -1,0 +1,18 @@
+import { createClient } from '../../base/cli/client.ts'
+import { staleFlag } from '../../base/cli/stale.ts'
+import { contentToRead } from '../pins/index.ts'
+import { readContent } from '../content/index.ts'
+import { examples, sizeArgument, type Register } from '../../base/cli/program.ts'
+
+export const register: Register = (program, io) => {
+  const command = staleFlag(program.command('cat <cid>'), io)
+    .description('write a file (CID or CID/path) to stdout')
+    .option('--offset <bytes>', 'start here (0, 64KiB)', sizeArgument)
+    .option('-l, --length <bytes>', 'the maximum number of bytes', sizeArgument)
+    .action(async (path: string, range: { offset?: number; length?: number }) => {
+      const client = createClient(io)
+      const wanted = { path: await contentToRead(client, io, path), ...range }
+      for await (const chunk of client.bytes(readContent, wanted)) await io.write(chunk)
+    })
+  examples(command, 'kairos cat bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e')
+}

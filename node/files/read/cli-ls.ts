@@ -1,0 +1,34 @@
+import { contentToRead } from '../pins/index.ts'
+import { createClient } from '../../base/cli/client.ts'
+import { widthOf } from '../../base/cli/io.ts'
+import { examples, longFlag, type Register } from '../../base/cli/program.ts'
+import { staleFlag } from '../../base/cli/stale.ts'
+import { humanSize, printable } from '../../base/cli/text.ts'
+import { describeAttributes, listDirectory, type LsRow } from '../content/index.ts'
+
+const SIZE_WIDTH = 9
+/** A terminal needs this many columns to show both a CID and a name. */
+const LEAST_WITH_CIDS = 100
+
+export const register: Register = (program, io) => {
+  const command = staleFlag(longFlag(program.command('ls <cid>'), io), io)
+    .description('list a directory (CID or CID/path); -l also shows stored modes and times')
+    .action(async (text: string) => {
+      const client = createClient(io)
+      const hasCids = (widthOf(io) ?? Infinity) >= LEAST_WITH_CIDS
+      for await (const row of client.rows(listDirectory, { path: await contentToRead(client, io, text) }))
+        await io.row(row, () => `${hasCids ? `${row.cid}  ` : ''}${describe(row, io.isLong === true)}`)
+      if (!hasCids && io.flags.json === undefined) io.note('(-l shows the CIDs)')
+    })
+  examples(
+    command,
+    'kairos ls bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e',
+    'kairos ls -l bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e',
+  )
+}
+
+function describe({ type, size, name, ...attributes }: LsRow, isLong: boolean): string {
+  const stored = isLong ? describeAttributes(attributes).map(([, text]) => `${text}  `) : []
+  const shown = type === 'directory' ? '-' : humanSize(size)
+  return `${shown.padStart(SIZE_WIDTH)}  ${stored.join('')}${printable(name)}${type === 'directory' ? '/' : ''}`
+}

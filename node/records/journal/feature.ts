@@ -1,0 +1,43 @@
+import { defineFeature } from '../../base/host/feature.ts'
+import { ERRORS } from './errors.ts'
+import { QUERIES } from './queries.ts'
+import type { PeerId } from '@libp2p/interface'
+import type { Part } from './past/parts.ts'
+import type { WitnessRow } from './schemas.ts'
+
+export interface Journals {
+  /** Lists the journals of other nodes that this node follows. */
+  listFollowed(): WitnessRow[]
+  /** Cuts all journals on this node into stretches. */
+  listParts(): Promise<Part[]>
+  /** Stores the entries of these parts that this node lacks. */
+  adopt(parts: Part[]): Promise<void>
+  /** Copies what another full node has and this one lacks. */
+  takeFrom(peer: PeerId): Promise<void>
+  /** Has another full node copy what only this one has. @returns false if none can */
+  handOver(signal: AbortSignal): Promise<boolean>
+  /** Returns when this node turns sealing on, in Unix ms. Only the founder of a new cell does so. */
+  findSealingStart(): number | undefined
+  prepareBackup(seals: boolean, signal: AbortSignal): Promise<void>
+}
+
+/** A node's ordered, tamper-evident log of what happened. */
+export const journal = defineFeature<Journals>({
+  name: 'journal',
+  rooms: ['journal'],
+  helpTopic: 'Journal',
+  verbs: {
+    journal: () => import('./cli/cli-journal.ts'),
+  },
+  subcommands: { coherence: () => import('./cli/cli-history.ts') },
+  errors: ERRORS,
+  routes: () => import('./routes.ts'),
+  routePaths: ['/api/v1/journal', '/tlog', '/api/v1/witness$', '/api/v1/witness/status'],
+  peerRoutes: () => import('./peer-routes.ts'),
+  config: () => import('./config.ts'),
+  queries: QUERIES,
+  service: () => import('./service.ts'),
+  limits: {
+    actions: { 'journal.read': { isAlsoLocal: true } },
+  },
+})
