@@ -30,7 +30,8 @@ const IN_PLACE_OF = {
 }
 /** What a browser never does: it is loaded and not called. */
 const LEFT_OUT = [
-  '@libp2p/(mdns|tls)',
+  '@libp2p/tls',
+  '../patches/multicast.ts',
   // Noise brings its own for browsers.
   './noise-crypto.ts',
   // Messages of zod in forty languages, and its JSON schemas.

@@ -58,7 +58,10 @@ export const network = z
       .min(MIN_RATE_BYTES)
       .exactOptional()
       .describe('Bytes of content that the node receives from all peers in a second. There is no limit by default.'),
-    rate_spares_lan: flag(false, 'The two limits do not hold for direct connections to private addresses.'),
+    rate_spares_lan: flag(
+      false,
+      'The two limits do not hold for direct connections on this machine’s own links. A VPN is no such link.',
+    ),
     rate_hours: rateHours
       .default([])
       .describe(

@@ -31,6 +31,8 @@ export interface Parts {
   trusted: AddressRanges
   own: OwnAddresses
   sockets: SocketHooks
+  /** The configured addresses on which the node cannot listen yet. */
+  late: Set<string>
   /** Returns the peer's score in the ledger. */
   score(peerId: string): number
 }
@@ -54,7 +56,7 @@ export async function assembleLibp2p(
   const relays = config.relay.enabled !== false && role.relay !== 'none'
   const encrypters = [await encrypterOf(config.transport, membership.host)]
   // `/p2p-circuit` asks for a place at a relay, which reach/reservations.ts finds.
-  const listen = config.listen.filter((address) => address !== '/p2p-circuit')
+  const listen = config.listen.filter((address) => address !== '/p2p-circuit' && !parts.late.has(address))
   const [limits, addresses] = [new LineLimits(config.line), new WeakMap<Stream, Multiaddr | undefined>()]
   const findAddress = (stream: Stream): Multiaddr | undefined => {
     if (!addresses.has(stream))

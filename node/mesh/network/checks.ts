@@ -19,11 +19,19 @@ export async function checkNetwork({ network, config }: Pick<Parts, 'network' | 
   const mapping = network.portMapping
   const most = connectionLimit({ maxConnections: config.network.max_connections }, network.isLarge)
   return [
+    ...missing(await network.missingAddresses()),
     reach(summary, wantsRelay),
     links(summary, relayed),
     ...crowding(peers.filter(({ connected }) => connected).length, most),
     ...(mapping === undefined ? [] : [upnp(mapping)]),
   ]
+}
+
+function missing(addresses: string[]): Finding[] {
+  if (addresses.length === 0) return []
+  const message = `the node cannot listen on ${addresses.join(', ')}, and keeps trying`
+  const remedy = suggest`bring that network up and free the port, or ${configure('network.listen', 'ADDRESS')}`
+  return [warning('listening', message, remedy)]
 }
 
 function crowding(connected: number, most: number): Finding[] {

@@ -15,7 +15,7 @@ import { AddressRanges, hostOf, LOOPBACK_RANGES, ownerOf } from './addresses/add
 import { assembleLibp2p, type MeshLibp2p } from './assemble.ts'
 import { loadBans, saveBans } from './peers/ban-store.ts'
 import { connectionLimit, reservationLimit } from './connections/capacity.ts'
-import { startListening } from './connections/listen.ts'
+import { findAbsent, lateListener, startListening } from './connections/listen.ts'
 import { joinTopics, ordinaryTopics, separateWindow } from './gossip/dormant-topics.ts'
 import { inOwnCell } from './patches/limit-gates.ts'
 import { offerToSites } from './patches/gossip-offers.ts'
@@ -95,9 +95,10 @@ export async function createNetwork(init: NetworkInit): Promise<Network> {
     portTaken: () => network?.reach.portTaken(),
     takesSocket: (bytes) => network?.reach.takesSocket(bytes) === true,
   }
-  const assembled = await assembleLibp2p(init, { gater, trusted, own, sockets, score: (peerId) => share.tell(peerId) })
+  const late = new Set(await findAbsent(init.config.listen))
+  const assembled = await assembleLibp2p(init, { gater, trusted, own, sockets, late, score: (id) => share.tell(id) })
   libp2p = assembled.libp2p
-  network = new MeshNetwork(init, { ...assembled, own, ledger, share, memory, replay })
+  network = new MeshNetwork(init, { ...assembled, own, late, ledger, share, memory, replay })
   return network
 }
 
@@ -106,6 +107,7 @@ interface NetworkParts {
   datastore: DhtDatastore
   addressBook: AddressBook
   own: OwnAddresses
+  late: Set<string>
   ledger: PeerScores
   share: LedgerShare
   memory: PeerMemory
@@ -180,7 +182,7 @@ class MeshNetwork implements Network {
       records: made.datastore,
     })
     this.#few = this.#createFewPeers()
-    this.#parts = [...this.#inOrderOfStart(), this.#few]
+    this.#parts = [...this.#inOrderOfStart(), this.#few, lateListener(libp2p, made.late, init)]
   }
 
   #createFewPeers(): FewPeers {
@@ -262,6 +264,10 @@ class MeshNetwork implements Network {
 
   addresses(): string[] {
     return this.libp2p.getMultiaddrs().map(String)
+  }
+
+  async missingAddresses(): Promise<string[]> {
+    return [...new Set([...this.#made.late, ...(await findAbsent(this.#init.config.listen))])]
   }
 
   link(peerId: string): Link | undefined {

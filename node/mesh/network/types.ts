@@ -160,6 +160,8 @@ export interface Network extends Service {
   /** The peer ids of the members at which this node has reserved a place. */
   relays(): string[]
   reachSummary(): ReachSummary
+  /** The addresses of `network.listen` at which nobody can reach this node now. */
+  missingAddresses(): Promise<string[]>
   /** Undefined unless `network.upnp` is set. */
   readonly portMapping: PortMappingState | undefined
   /** Whether the mesh is so large that light nodes talk only to their cell (docs/operate/network.md, "Large meshes"). */

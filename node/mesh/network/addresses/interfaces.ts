@@ -1,12 +1,15 @@
 // A server with containers has more addresses than a ticket or a peer's address book can hold.
 import { networkInterfaces } from 'node:os'
 import type { Multiaddr } from '@multiformats/multiaddr'
-import { hostOf } from './address-range.ts'
+import { AddressRanges, hostOf, LOOPBACK_RANGES } from './address-range.ts'
 import { scopeOf } from './address-scope.ts'
 
 /** The names that engines for containers and virtual machines give their networks. `br0` and `br-lan` are real LANs. */
 const GUEST_NETWORK =
   /^(docker|br-[\da-f]{8}|podman|cni|virbr|lx[cd]br|incusbr|mpqemubr|hassio|flannel|cali[\da-f]|cilium|kube-|weave|vmnet|vboxnet|bridge1\d\d$|VMware|VirtualBox|vEthernet \((WSL|Default Switch|nat))/
+
+/** Most tunnels have no hardware address. These names are for those that pretend to be Ethernet, and for Windows. */
+const TUNNEL = /^(u?tun|tap|wg|zt|feth|ppp|ipsec|vxlan|gretap|ham\d|nebula)|tailscale|zerotier|wireguard|hamachi|vpn/i
 
 /** The node in a browser loads this file too, and has no file system. */
 const files = () => process.getBuiltinModule('node:fs')
@@ -28,6 +31,17 @@ export function readInterfaces(): Map<string, Interface> {
       return entries.map(({ address }) => [address, { name, isBridge }] as const)
     }),
   )
+}
+
+/** Returns the addresses that this host reaches without a router or a tunnel. */
+export function readOwnLinks(): AddressRanges {
+  const ranges = Object.entries(networkInterfaces())
+    .filter(([name]) => !TUNNEL.test(name))
+    .flatMap(([name, entries = []]) => (files().existsSync(`/sys/class/net/${name}/tun_flags`) ? [] : entries))
+    .filter(({ mac }) => mac !== '00:00:00:00:00:00')
+    // DHCPv6 gives out single addresses of a link that has 64 bits.
+    .flatMap(({ cidr }) => cidr?.replace(/\/128$/, '/64') ?? [])
+  return new AddressRanges([...LOOPBACK_RANGES, ...ranges])
 }
 
 /** Names the interfaces with a default route. Only Linux has this file. */

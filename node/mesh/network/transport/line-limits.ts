@@ -1,9 +1,11 @@
 import type { Multiaddr } from '@multiformats/multiaddr'
 import { humanSize } from '../../../base/cli/text.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
-import { isRelayed } from '../addresses/address-range.ts'
-import { scopeOf } from '../addresses/address-scope.ts'
+import { hostOf, type AddressRanges } from '../addresses/address-range.ts'
+import { readOwnLinks } from '../addresses/interfaces.ts'
 import { RateLimit } from './rate-limit.ts'
+
+const LINKS_LAST_MS = 5000
 
 export type Direction = 'upload' | 'download'
 
@@ -21,6 +23,7 @@ export class LineLimits {
   readonly upload = new RateLimit()
   readonly download = new RateLimit()
   #settings: LineSettings = {}
+  #links: { ranges: AddressRanges; readAt: number } | undefined
 
   constructor(settings: LineSettings = {}) {
     this.change(settings)
@@ -37,7 +40,13 @@ export class LineLimits {
     const { rate_spares_lan: sparesLan, rate_hours: hours = [] } = this.#settings
     if (this[direction].bytesPerSecond === 0 || (hours.length > 0 && !hours.some(isNow))) return undefined
     const address = sparesLan ? findAddress() : undefined
-    return address && !isRelayed(address) && scopeOf(address) !== 'internet' ? undefined : this[direction]
+    return address && this.#isOnLink(hostOf(address) ?? '') ? undefined : this[direction]
+  }
+
+  #isOnLink(host: string): boolean {
+    if (this.#links === undefined || Math.abs(machineTime() - this.#links.readAt) > LINKS_LAST_MS)
+      this.#links = { ranges: readOwnLinks(), readAt: machineTime() }
+    return this.#links.ranges.has(host)
   }
 
   /** Returns a sentence for each limit that has just held a transfer back. */

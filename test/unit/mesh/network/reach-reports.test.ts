@@ -14,7 +14,10 @@ const SERVER = { name: 'server', connected: true, link: 'direct' }
 describe('what doctor says about the network', () => {
   async function doctor(summary: object, { peers = [SERVER], enabled = true, portMapping = undefined } = {}) {
     const network = { reachSummary: () => ({ ...HIDDEN, ...summary }), peers: async () => peers, portMapping }
-    const findings = await checkNetwork({ network, config: { network: { relay: { enabled } } } })
+    const findings = await checkNetwork({
+      network: { ...network, missingAddresses: async () => [] },
+      config: { network: { relay: { enabled } } },
+    })
     return Object.fromEntries(findings.map(({ check, ...finding }) => [check, finding]))
   }
 
