@@ -1,9 +1,10 @@
 import { createWriteStream, mkdirSync, writeFileSync } from 'node:fs'
-import { chmod, lutimes, mkdir, symlink } from 'node:fs/promises'
+import { chmod, mkdir, symlink } from 'node:fs/promises'
 import { sep } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createWhole } from '../../base/cli/output.ts'
+import { TimeSetter } from '../../base/system/times.ts'
 import { encodeName } from './file-names.ts'
 import { readTar } from './tar/read.ts'
 import { shareEventLoop, SMALL_FILE_BYTES } from './turns.ts'
@@ -29,8 +30,11 @@ export async function extractTar(
 ): Promise<void> {
   const directories: [RelativePath, FileAttributes][] = []
   await createWhole(target, (place) => unpack(archive, place, directories, { mayBlock, isPrivate }))
+  const times = new TimeSetter()
+  for (const [below, { mtime }] of directories) await times.set(encodeName(target + below), mtime)
+  await times.finish()
   // A read-only directory can be neither filled, moved nor cleaned up, so directories come last, the deepest first.
-  for (const [below, attributes] of directories.toReversed()) await restore(encodeName(target + below), attributes)
+  for (const [below, { mode }] of directories.toReversed()) await restoreMode(encodeName(target + below), mode)
 }
 
 async function unpack(
@@ -43,6 +47,7 @@ async function unpack(
   const mode = allowed & 0o666
   const yieldTurn = shareEventLoop()
   let root: string | undefined
+  const times = new TimeSetter()
   const made = new Set<RelativePath>()
   const links: [path: Buffer, link: string, attributes: FileAttributes][] = []
   for await (const { path, type, content = [], link, size, ...attributes } of readTar(archive)) {
@@ -70,19 +75,19 @@ async function unpack(
         for await (const chunk of content) chunks.push(chunk)
         writeFileSync(file, chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks), { flag: 'wx', mode })
       } else await pipeline(content, createWriteStream(file, { flags: 'wx', mode }))
-      await restore(file, attributes)
+      await times.set(file, attributes.mtime)
+      await restoreMode(file, attributes.mode)
     }
   }
   for (const [file, link, { mtime }] of links) {
     await symlink(encodeName(link), file)
     // A link has no mode of its own: chmod would change what it leads to.
-    await restore(file, mtime === undefined ? {} : { mtime })
+    await times.set(file, mtime)
   }
+  await times.finish()
   if (root === undefined) throw new CodedError('E_TAR', 'the archive is empty')
 }
 
-async function restore(file: Buffer, { mode, mtime }: FileAttributes): Promise<void> {
-  // As text, because Node takes a negative number for the present.
-  if (mtime !== undefined) await lutimes(file, mtime, mtime)
+async function restoreMode(file: Buffer, mode: number | undefined): Promise<void> {
   if (mode !== undefined) await chmod(file, mode & RESTORED_BITS)
 }

@@ -1,4 +1,5 @@
-import { chmod, readdir, stat, utimes, writeFile } from 'node:fs/promises'
+import { execFileSync } from 'node:child_process'
+import { chmod, mkdir, readdir, stat, symlink, utimes, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { Household } from '../../helpers/cell/household.ts'
 import { writeTree } from '../../helpers/content/gateway.ts'
@@ -65,6 +66,19 @@ describe('a project that is added', () => {
     const [script, docs] = await Promise.all([stat(`${got}/run.sh`), stat(`${got}/docs`)])
     expect([script.mode & 0o7777, script.mtimeMs, docs.mode & 0o7777]).to.deep.equal([0o755, 1000 * IN_2015, 0o555])
     expect(await readdir(`${got}/docs`)).to.deep.equal(['b.log', 'c'])
+  })
+
+  it('has the same CID after `get`, because its times come back to the nanosecond', async function () {
+    needs(this, 'Linux')
+    const [tree, back] = [mesh.stage.path('timed'), mesh.stage.path('-back')]
+    await mkdir(`${tree}/sub`, { recursive: true })
+    const times = { 'a b': '1714979289.123456789', 'sub/late': '1735689599.9999999', early: '-1.25000001' }
+    for (const [name, time] of Object.entries(times)) execFileSync('touch', ['-d', `@${time}`, `${tree}/${name}`])
+    await symlink('a b', `${tree}/link`)
+    const addTree = async (path: string) => (await mesh.did('desk', 'add', '-rQ', '--preserve-mtime', path)).trim()
+    const cid = await addTree(tree)
+    await mesh.did('desk', 'get', cid, '-o', back)
+    expect(await addTree(back)).to.equal(cid)
   })
 
   it('keeps the mode of a single empty file', async () => {
