@@ -1,4 +1,5 @@
 # The mesh of `npm start`, with each node in a container of its own (docs/operate/deploy.md).
+# This is a demonstration. bootstrap/one-node has the file for a real node.
 #
 #   docker compose up -d                            # or docker-compose; KAIROS_BASE=kairos-base without a registry
 #   docker compose logs -f story                    # what happens in the mesh, with commands to try
@@ -8,11 +9,7 @@
 
 x-image: &image
   image: ${KAIROS_IMAGE:-kairos-mesh}
-  build:
-    context: .
-    dockerfile: bootstrap/Dockerfile
-    args:
-      BASE: ${KAIROS_BASE:-node:24-trixie-slim}
+  pull_policy: never
 
 x-node: &node
   <<: *image
@@ -56,6 +53,12 @@ services:
   # Four operators make their keys and one genesis.
   founders:
     <<: *image
+    # Only this service builds the image, because Docker refuses to write one tag from several builds at once.
+    build:
+      context: .
+      dockerfile: bootstrap/Dockerfile
+      args:
+        BASE: ${KAIROS_BASE:-node:24-trixie-slim}
     entrypoint: [node, /kairos/bootstrap/local-mesh/volumes.ts, founders]
     user: root
     network_mode: none

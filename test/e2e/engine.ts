@@ -12,12 +12,22 @@ export const TODAY = 'kairos-mesh:e2e'
 export const RELEASED = `kairos-mesh:${LAST_RELEASE}`
 /** Of the mesh that `docker-compose.yml` makes. */
 export const PROJECT = 'kairos-e2e'
-const OURS = [Object.keys(LABELS)[0], `com.docker.compose.project=${PROJECT}`]
+/** Of the nodes that `bootstrap/one-node` makes. */
+export const LONE_PROJECTS = ['kairos-e2e-first', 'kairos-e2e-second']
+const OURS = [
+  Object.keys(LABELS)[0],
+  ...[PROJECT, ...LONE_PROJECTS].map((name) => `com.docker.compose.project=${name}`),
+]
 const LOCAL_BASE = 'kairos-base'
 const OFFICIAL_BASE = 'node:24-trixie-slim'
 
-const docker = (...args: string[]): string => execFileSync('docker', args, { encoding: 'utf8', cwd: ROOT }).trim()
-const succeeds = (program: string, ...args: string[]): boolean => spawnSync(program, args).status === 0
+export const docker = (...args: string[]): string =>
+  execFileSync('docker', args, { encoding: 'utf8', cwd: ROOT }).trim()
+export const succeeds = (program: string, ...args: string[]): boolean => spawnSync(program, args).status === 0
+
+/** The plugin of newer clients, or the program of older ones. */
+export const findCompose = (): string[] =>
+  succeeds('docker', 'compose', 'version') ? ['docker', 'compose'] : ['docker-compose']
 
 /** @returns what the tests need and this machine lacks */
 export function missing(): string[] {
@@ -69,7 +79,7 @@ function build(tag: string, folder: string): void {
   execFileSync('docker', args, { env: { ...process.env, DOCKER_BUILDKIT: '0' }, stdio: ['ignore', 'ignore', 'pipe'] })
 }
 
-function baseImage(): string {
+export function baseImage(): string {
   const known = [process.env['KAIROS_BASE'], LOCAL_BASE, OFFICIAL_BASE].filter((name) => name !== undefined)
   const there = known.find((name) => succeeds('docker', 'image', 'inspect', name))
   if (there !== undefined) return there

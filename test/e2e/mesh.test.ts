@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { execFile, spawnSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -11,16 +11,16 @@ import { ROOT } from '../helpers/kairos.ts'
 import { Equivocator } from '../helpers/chain/mesh-equivocator.ts'
 import { MeshMember } from '../helpers/chain/mesh-member.ts'
 import { eventually } from '../helpers/processes.ts'
-import { PROJECT, TODAY } from './engine.ts'
+import { baseImage, findCompose, PROJECT } from './engine.ts'
 
 const READY_MS = 600_000
 const run = promisify(execFile)
-const env = { ...process.env, KAIROS_IMAGE: TODAY, COMPOSE_PROJECT_NAME: PROJECT, COMPOSE_HTTP_TIMEOUT: '300' }
-/** The plugin of newer clients, or the program of older ones. */
-const COMPOSE = spawnSync('docker', ['compose', 'version']).status === 0 ? ['docker', 'compose'] : ['docker-compose']
+/** The image does not exist at first, so Compose builds it with its own builder, as it does for a user. */
+const IMAGE = 'kairos-mesh:compose'
+const env = { ...process.env, KAIROS_IMAGE: IMAGE, COMPOSE_PROJECT_NAME: PROJECT, COMPOSE_HTTP_TIMEOUT: '300' }
 
 const compose = async (...args: string[]): Promise<string> => {
-  const [program, ...plugin] = COMPOSE
+  const [program, ...plugin] = findCompose()
   return (await run(program!, [...plugin, ...args], { cwd: ROOT, env, maxBuffer: 2 ** 28 })).stdout
 }
 const docker = async (...args: string[]): Promise<string> => (await run('docker', args)).stdout.trim()
@@ -59,8 +59,10 @@ describe('the mesh of docker-compose.yml', () => {
     await compose('version').catch((cause) => {
       throw new Error('Docker Compose is missing: install the package docker-compose', { cause })
     })
+    Object.assign(env, { KAIROS_BASE: baseImage() })
+    await docker('rmi', '-f', IMAGE).catch(() => undefined)
     began = performance.now()
-    await compose('up', '-d', '--no-build').catch(async (error) => {
+    await compose('up', '-d').catch(async (error) => {
       await keepLogs()
       throw error
     })

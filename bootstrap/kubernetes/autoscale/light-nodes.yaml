@@ -18,11 +18,16 @@ spec:
       containers:
         - name: kairos
           image: kairos-mesh
+          # With the tag `latest`, the default would pull even an image that was loaded into the cluster.
+          imagePullPolicy: IfNotPresent
           command: [sh, -c]
           args:
             - |
+              # The first process gets only the signals that it traps, and a shell acts on them only while it waits.
+              trap exit TERM
               if [ ! -e "$KAIROS_PATH/genesis" ]; then
-                kairos join "$(cat /ticket/ticket)" --name "$POD" --profile server || exit
+                kairos join "$(cat /ticket/ticket)" --name "$POD" --profile server &
+                wait $! || exit
               fi
               exec kairos run
           env:

@@ -34,15 +34,20 @@ spec:
       containers:
         - name: kairos
           image: kairos-mesh
+          # With the tag `latest`, the default would pull even an image that was loaded into the cluster.
+          imagePullPolicy: IfNotPresent
           command: [sh, -c]
           args:
             - |
+              # The first process gets only the signals that it traps, and a shell acts on them only while it waits.
+              trap exit TERM
               if [ ! -e "$KAIROS_PATH/genesis" ]; then
                 if [ "$POD" = "$FOUNDER" ]; then kairos init --name "$POD" --profile server
                 else
                   until [ -s /ticket/ticket ]; do echo "$POD waits for the secret kairos-ticket"; sleep 5; done
                   kairos join "$(cat /ticket/ticket)" --name "$POD" --profile server
-                fi || exit
+                fi &
+                wait $! || exit
               fi
               exec kairos run
           env:
@@ -61,7 +66,7 @@ spec:
             # Kubernetes stops the pod when the hook has ended, whatever its exit code.
             preStop:
               exec:
-                command: [sh, -c, 'kairos stable --without "$POD" --wait --timeout 2m']
+                command: [sh, -c, '[ ! -e "$KAIROS_PATH/api" ] || kairos stable --without "$POD" --wait --timeout 2m']
           startupProbe:
             httpGet: { path: /healthz, port: monitoring }
             periodSeconds: 5

@@ -7,6 +7,8 @@ import { NODES } from '../../../bootstrap/local-mesh/plan.ts'
 import { ROOT } from '../../helpers/kairos.ts'
 
 interface Service {
+  build?: unknown
+  pull_policy?: string
   command?: unknown
   entrypoint?: string[]
   networks?: string[]
@@ -30,6 +32,12 @@ describe('docker-compose.yml', () => {
     expect(Object.keys(volumes)).to.include.members(names)
     for (const step of ['founders', 'guests'])
       expect(services[step]?.volumes, step).to.have.members(names.map((name) => `${name}:/mesh/${name}`))
+  })
+
+  it('builds its image once, and asks no registry for it', () => {
+    const ours = Object.entries(services).filter(([, { profiles }]) => profiles === undefined)
+    expect(ours.filter(([, { build }]) => build !== undefined).map(([name]) => name)).to.deep.equal(['founders'])
+    for (const [name, service] of ours) expect(service.pull_policy, name).to.equal('never')
   })
 
   it('gives the story the volumes of the sites, and no others', () => {

@@ -14,6 +14,13 @@ describe('the files to deploy with', () => {
     expect(selector).to.deep.equal({ matchLabels: pairs })
   })
 
+  it('use an image that was loaded into the cluster', () => {
+    for (const file of ['base/stateful-set.yaml', 'autoscale/light-nodes.yaml'])
+      expect(parse(read(`kubernetes/${file}`)).spec.template.spec.containers[0].imagePullPolicy).to.equal(
+        'IfNotPresent',
+      )
+  })
+
   it('let Node use memory protection keys under systemd', () => {
     const [, calls = ''] = /^SystemCallFilter=(.*)$/m.exec(read('systemd/kairos.service')) ?? []
     expect(calls.split(' ')).to.include.members(['pkey_alloc', 'pkey_free', 'pkey_mprotect'])
