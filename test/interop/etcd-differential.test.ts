@@ -18,8 +18,17 @@ function plain(value) {
   return Object.fromEntries(fields.map(([name, field]) => [name, plain(field)]))
 }
 
+/** etcd 3.7 omits the lease from an answer that has only keys, which is its own regression. */
+function dropLeasesOfKeys(request, answer): void {
+  if (request.keysOnly) for (const kv of answer.kvs ?? []) delete kv.lease
+  const operations = (answer.succeeded ? request.success : request.failure) ?? []
+  for (const [at, response] of (answer.responses ?? []).entries())
+    for (const kind of ['range', 'txn']) if (response[kind]) dropLeasesOfKeys(operations[at][kind], response[kind])
+}
+
 async function answerOf(client: EtcdClient, method: string, request: object) {
   const answer = plain(await client.call(method, request).catch(({ status, message }) => ({ status, message })))
+  dropLeasesOfKeys(request, answer)
   // The remaining time depends on the clock, and etcd lists leases and their keys in no fixed order.
   if (method === 'LeaseTimeToLive') return { ...answer, ttl: Math.sign(answer.ttl), keys: answer.keys.sort() }
   return method === 'LeaseLeases' ? { ...answer, leases: answer.leases.map(({ id }) => id).sort() } : answer
