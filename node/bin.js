@@ -98,7 +98,8 @@ function inherited() {
 function refuse() {
   process.stderr.write(
     `kairos needs Node ${OLDEST.join('.')} or newer; this is ${process.version}, and the one that the npm package "node" brings is not there.\n` +
-      'Run `npm install` (with install scripts allowed for "node"), or start kairos with a newer Node.\n',
+      'Start kairos with a newer Node, or install it again with install scripts allowed for "node".\n' +
+      'With npm 12, add --allow-scripts=node to `npm install --global`.\n',
   )
   process.exit(EXIT_ERROR)
 }

@@ -1,3 +1,4 @@
+import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
@@ -76,6 +77,19 @@ describe('the launcher', () => {
     expect(pid).to.equal(child.pid)
     expect((await apart('pin', 'ls')).stdout).to.match(/^\d+ pin ls\n$/)
     expect((await stop()).code).to.equal(42)
+  })
+
+  it('runs the release for root too, but only as the node’s user', async function () {
+    if (process.geteuid?.() !== 0) this.skip()
+    await install({ current: RELEASE }, 'console.log(process.geteuid())')
+    await chmod(stage.path(), 0o755)
+    execFileSync('chown', ['-R', '65534:65534', root])
+    // A checkout may lie where no other user can read it, and then the commands must refuse.
+    const canRun = spawnSync(process.execPath, [BIN, '--version'], { uid: 65_534, cwd: '/' }).status === 0
+    for (const verb of ['recover', 'run']) {
+      const { code, stdout } = await apart(verb)
+      expect([code, stdout]).to.deep.equal(canRun ? [0, '65534\n'] : [6, ''])
+    }
   })
 
   it('stops a confirmed release when the program that started it has gone', async () => {

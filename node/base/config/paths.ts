@@ -1,8 +1,7 @@
-import envPaths from 'env-paths'
-import { homedir } from 'node:os'
 import { isAbsolute, join, resolve } from 'node:path'
 import type { Config } from './schema.ts'
-import { typedPath } from '../system/names.ts'
+import { requireHome, typedPath } from '../system/names.ts'
+import { IS_MAC, IS_WINDOWS } from '../system/system.ts'
 
 /** The absolute paths of a node's files. */
 export interface Paths {
@@ -37,9 +36,7 @@ export function resolvePaths(options: { path?: string | undefined; env?: NodeJS.
   const env = options.env ?? process.env
   const own = options.path ?? env['KAIROS_PATH']
   if (own !== undefined && own !== '') return layOut(typedPath(own), typedPath(own))
-  const xdg = envPaths('kairos', { suffix: '' })
-  const data = xdgDirectory(env['XDG_DATA_HOME'], xdg.data, '.local/share')
-  return layOut(data, xdgDirectory(env['XDG_CONFIG_HOME'], xdg.config, '.config'))
+  return layOut(defaultDirectory('DATA', env), defaultDirectory('CONFIG', env))
 }
 
 /** Moves what the configuration places elsewhere: `storage.path`, `content.path`, `memory.storage.path`. */
@@ -53,10 +50,16 @@ export function applyConfiguredPaths(paths: Paths, config: Config): Paths {
   }
 }
 
-/** The XDG specification says to ignore a relative path, but `env-paths` would accept it. */
-function xdgDirectory(base: string | undefined, fallback: string, standard: string): string {
-  if (base !== undefined && isAbsolute(base)) return join(base, 'kairos')
-  return isAbsolute(fallback) ? fallback : join(homedir(), standard, 'kairos')
+/** The library `env-paths` has the same places, but a user without a home directory cannot even import it. */
+export function defaultDirectory(kind: 'DATA' | 'CONFIG', env: NodeJS.ProcessEnv): string {
+  const pick = (data: string, config: string): string => (kind === 'DATA' ? data : config)
+  const base = env[`XDG_${kind}_HOME`] ?? ''
+  // The XDG specification says to ignore a relative path.
+  if (isAbsolute(base)) return join(base, 'kairos')
+  if (IS_MAC) return join(requireHome(env), 'Library', pick('Application Support', 'Preferences'), 'kairos')
+  if (!IS_WINDOWS) return join(requireHome(env), pick('.local/share', '.config'), 'kairos')
+  const appData = env[pick('LOCALAPPDATA', 'APPDATA')] || join(requireHome(env), 'AppData', pick('Local', 'Roaming'))
+  return join(appData, 'kairos', pick('Data', 'Config'))
 }
 
 function layOut(root: string, configDirectory: string): Paths {

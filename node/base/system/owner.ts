@@ -21,7 +21,7 @@ function findStatus(path: string): Stats | undefined {
 }
 
 /** LevelDB replaces CURRENT at every start, so a node that root has been running stays root's. */
-function findOtherOwner({ root, key, data }: Paths): Stats | undefined {
+export function findOtherOwner({ root, key, data }: Paths): Stats | undefined {
   if (process.geteuid?.() !== 0) return undefined
   const owner = findStatus(join(data, 'CURRENT')) ?? findStatus(key) ?? findStatus(root)
   return owner?.uid === 0 ? undefined : owner

@@ -1,9 +1,12 @@
 // The second half of `kairos up`: it starts the node of a directory, unless that runs, and waits for it.
+import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
+import { findMachineUnit, isInstalled, type Place } from '../../base/cli/service-place.ts'
+import { shellWord } from '../../base/cli/text.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { ALLOCATOR_ENV } from '../../base/host/allocator.ts'
 import { obstacleOf, requireDrives } from '../../base/host/drives.ts'
@@ -11,9 +14,13 @@ import type { Finding } from '../../base/host/findings.ts'
 import { forgetStartFailure, readStartFailure } from '../../base/host/start-failure.ts'
 import { showVersion } from '../../base/http/identity-routes.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
-import { keepInBackground } from '../../base/system/services/task-scheduler.ts'
+import { order } from '../../base/system/services/manager.ts'
+import { listMachineUnits } from '../../base/system/services/systemd.ts'
+import { ENDS_WITH_SSH, keepInBackground } from '../../base/system/services/task-scheduler.ts'
+import { IS_WINDOWS } from '../../base/system/system.ts'
+import { runTool } from '../../base/system/tools.ts'
 import type { StatusDocument } from '../status/index.ts'
-import { define, isInstalled, stopKept, type Place } from './own-service.ts'
+import { define, findRival, stopKept } from './own-service.ts'
 import { supervisorLock } from './supervisor.ts'
 
 const LONGEST_START_S = 180
@@ -24,7 +31,7 @@ const LONGEST_MOVING_S = 15
 const POLL_MS = 200
 
 export interface Running {
-  /** `elsewhere` is a terminal, or a service of the whole machine. */
+  /** `elsewhere` is a terminal, or a supervisor that Kairos does not know. */
   runs: 'service' | 'background' | 'elsewhere'
   wasRunning: boolean
   /** A file, or the command that prints the log. */
@@ -33,11 +40,22 @@ export interface Running {
 
 type Started = Running & { advice: string[] }
 
+/** Root who leaves out --path on a server means the machine's node, and not a new one beside it. */
+export async function refuseSecondNode({ paths, service }: Place): Promise<void> {
+  if (process.geteuid?.() !== 0 || service.suffix !== '' || existsSync(paths.key)) return
+  const unit = (await listMachineUnits(service.env)).find(({ root }) => root !== undefined && root !== paths.root)
+  if (unit !== undefined)
+    throw new CodedError('E_SERVICE', `this machine has a node in ${unit.root}, which ${unit.name} runs`, {
+      hint: `run \`kairos --path ${shellWord(unit.root!)} up\`; for a second node, name another directory`,
+    })
+}
+
 /** Resolves when the node's API answers. @throws {CodedError} the error with which the node has refused to start */
 export async function bringUp(io: Io, place: Place, wantsService: boolean): Promise<Started> {
   const { paths } = place
+  const unit = (await findMachineUnit(place))?.name
   if ((await lockHolder(paths.lock)) !== undefined) {
-    const running = await findRunning(place)
+    const running = await findRunning(place, unit)
     if (await awaitApi(io, place, running, async () => (await lockHolder(paths.lock)) === undefined)) return running
   }
   // A supervisor may be waiting to restart a node that has failed.
@@ -45,25 +63,43 @@ export async function bringUp(io: Io, place: Place, wantsService: boolean): Prom
   // A service would wait for a missing drive without end. The node itself reports any other fault.
   if ((await obstacleOf(paths, io.env).catch(() => undefined)) !== undefined) await requireDrives(paths, io.env)
   await forgetStartFailure(paths.root)
-  const obstacle = wantsService ? await place.manager.findObstacle?.() : undefined
-  const { hasEnded, ...started } =
-    wantsService && obstacle === undefined ? await startService(io, place) : await startInBackground(place, obstacle)
+  const { hasEnded, ...started } = await (wantsService ? launch(io, place, unit) : startInBackground(place))
   if (await awaitApi(io, place, started, hasEnded)) return started
   throw new CodedError('E_SERVICE', 'the node has ended before it was ready', { hint: `read its log: ${started.log}` })
 }
 
-async function findRunning(place: Place): Promise<Started> {
+async function findRunning(place: Place, unit: string | undefined): Promise<Started> {
   const { paths, manager } = place
   const isKept = (await lockHolder(supervisorLock(paths.root))) !== undefined
   const isService = (await isInstalled(place)) && ((await manager.isActive?.()) ?? isKept)
   const found = { wasRunning: true, advice: [] }
   if (isService) return { ...found, runs: 'service', log: manager.log, advice: await adviseOn(place) }
   if (isKept) return { ...found, runs: 'background', log: paths.log }
-  const advice = ['To run it as a service of your user, run `kairos stop` and then `kairos up`.']
+  if (unit !== undefined && (await isUnitActive(place, unit))) return { ...found, runs: 'service', log: logOf(unit) }
+  const advice = ['To run it as a service, run `kairos stop` and then `kairos up`.']
   return { ...found, runs: 'elsewhere', log: null, advice }
 }
 
 type Launch = Started & { hasEnded: () => Promise<boolean> }
+
+const logOf = (unit: string): string => `journalctl --unit ${unit}`
+
+async function isUnitActive({ service }: Place, unit: string): Promise<boolean> {
+  return (await runTool('systemctl', ['is-active', unit], service.env)).stdout.startsWith('activ')
+}
+
+async function startUnit(place: Place, unit: string): Promise<Launch> {
+  const hint = `the machine’s unit runs this node, so run \`systemctl start ${unit}\` as root`
+  await order('systemctl', ['--no-ask-password', 'start', unit], place.service.env, hint)
+  const hasEnded = async () => !(await isUnitActive(place, unit))
+  return { runs: 'service', wasRunning: false, log: logOf(unit), advice: [], hasEnded }
+}
+
+async function launch(io: Io, place: Place, unit: string | undefined): Promise<Launch> {
+  if (unit !== undefined) return startUnit(place, unit)
+  const obstacle = (await findRival(place)) ?? (await place.manager.findObstacle?.())
+  return obstacle === undefined ? startService(io, place) : startInBackground(place, obstacle)
+}
 
 async function startService(io: Io, place: Place): Promise<Launch> {
   const { paths, manager } = place
@@ -83,7 +119,7 @@ async function adviseOn({ manager }: Place): Promise<string[]> {
   return [(await manager.advice?.()) ?? []].flat()
 }
 
-async function startInBackground({ paths, service }: Place, obstacle: string | undefined): Promise<Launch> {
+async function startInBackground({ paths, service }: Place, obstacle?: string): Promise<Launch> {
   const { KAIROS_PASSPHRASE_FILE: passphrase } = service.env
   const env = {
     ...ALLOCATOR_ENV,
@@ -99,6 +135,7 @@ async function startInBackground({ paths, service }: Place, obstacle: string | u
   const hasEnded = async () =>
     (child.exitCode ?? child.signalCode) !== null && (await lockHolder(supervisorLock(paths.root))) === undefined
   const advice = obstacle === undefined ? [] : [`It is not a service, because ${obstacle}.`]
+  if (IS_WINDOWS && 'SSH_CONNECTION' in service.env) advice.push(ENDS_WITH_SSH)
   return { runs: 'background', wasRunning: false, log: paths.log, advice, hasEnded }
 }
 

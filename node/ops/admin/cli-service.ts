@@ -5,8 +5,9 @@ import type { Command } from 'commander'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
-import { advise, type Io } from '../../base/cli/io.ts'
+import { advise, forThisNode, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
+import { findMachineUnit, findServiceFault, isInstalled, placeOf, type Place } from '../../base/cli/service-place.ts'
 import { withOrderlyEnd } from '../../base/cli/termination.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import { becomeOwner } from '../../base/system/owner.ts'
@@ -15,7 +16,7 @@ import { showVersion } from '../../base/http/identity-routes.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
 import type { Manager } from '../../base/system/services/manager.ts'
 import { keepInBackground } from '../../base/system/services/task-scheduler.ts'
-import { define, isInstalled, placeOf, type Place } from './own-service.ts'
+import { define, sparesOf } from './own-service.ts'
 import { keep, stopSupervisor } from './supervisor.ts'
 
 const LONGEST_WAIT_S = 180
@@ -32,7 +33,7 @@ export const register: Register = (program, io) => {
   examples(installing, 'kairos service install')
   const showing = group
     .command('status')
-    .description('show whether the service is installed, whether the node runs, and where its log is')
+    .description('show whether the service is installed and would start, whether the node runs, and where its log is')
     .action(() => show(io, placeOf(io)))
   examples(showing, 'kairos service status')
   const removing = group
@@ -96,21 +97,28 @@ async function show(io: Io, place: Place): Promise<void> {
   const { kind, name, file, log } = manager
   const installed = await isInstalled(place)
   const pid = (await lockHolder(paths.lock)) ?? null
-  await io.document({ installed, running: pid !== null, pid, manager: kind, name, file, log }, () =>
+  const fault = (await findServiceFault(place)) ?? null
+  const machineUnit = (await findMachineUnit(place))?.name ?? null
+  const absent = machineUnit === null ? 'not installed' : `the machine’s unit ${machineUnit}`
+  await io.document({ installed, running: pid !== null, pid, manager: kind, name, file, log, fault, machineUnit }, () =>
     list([
-      ['service', installed ? printable(`installed: ${name} (${kind})`) : 'not installed'],
+      ['service', printable(installed ? `installed: ${name} (${kind})` : absent)],
+      ...Object.entries(fault ? { fault: fault.message, remedy: forThisNode(io, fault.remedy) } : {}).map(
+        ([label, text]): [string, string] => [label, printable(text)],
+      ),
       ['node', pid === null ? 'not running' : `running, pid ${pid}`],
       ...(installed ? ([['log', printable(log)]] as [string, string][]) : []),
     ]),
   )
 }
 
-async function remove(io: Io, { paths, manager }: Place): Promise<void> {
+async function remove(io: Io, { paths, service, manager }: Place): Promise<void> {
   const removed = existsSync(manager.file)
   await manager.unregister()
   await rm(manager.file, { force: true })
   // A supervisor that `kairos up` has started in the background belongs to no service.
   if (removed) await io.waitFor('the node to stop', stopSupervisor(paths.root, io.signal))
+  if (removed) await rm(sparesOf(service), { recursive: true, force: true, maxRetries: 5 })
   if ((await lockHolder(paths.lock)) !== undefined)
     advise(io, 'A node that the service did not start still runs; `kairos stop` stops it.')
   await io.document({ removed }, () => (removed ? 'the service is removed' : 'no service is installed'))

@@ -4,7 +4,8 @@ import { stopNode } from './routes.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
-import { isInstalled, placeOf, stopKept } from './own-service.ts'
+import { isInstalled, placeOf } from '../../base/cli/service-place.ts'
+import { stopKept } from './own-service.ts'
 
 const SILENT: ReadonlySet<string> = new Set(['E_NODE_NOT_RUNNING', 'E_NODE_UNREACHABLE'])
 

@@ -3,13 +3,13 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { forThisNode, programOfThisNode, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
+import { placeOf } from '../../base/cli/service-place.ts'
 import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { showId } from '../../base/http/identity-routes.ts'
 import { makeOffer, setUp, setUpOptions, widestScope, type SetUpFlags } from '../../mesh/membership/index.ts'
 import { showStatus } from '../status/index.ts'
-import { awaitReady, bringUp } from './bring-up.ts'
-import { placeOf } from './own-service.ts'
+import { awaitReady, bringUp, refuseSecondNode } from './bring-up.ts'
 import { describeUp, type UpDocument } from './up-text.ts'
 
 type Flags = SetUpFlags & { service: boolean }
@@ -57,6 +57,7 @@ function requireFitting(typed: readonly Option[], allowed: readonly Option[], ha
 
 async function up(io: Io, ticket: string | undefined, flags: Flags, typed: Option[]): Promise<void> {
   const place = placeOf(io)
+  if (!flags.dryRun && !flags.founder) await refuseSecondNode(place)
   const made = await setUp(io, ticket, flags, typed)
   if (made === undefined) return
   const { isNewOperator, ...outcome } = made

@@ -1,52 +1,44 @@
-// The service of the node that a command names, as `service`, `up` and `stop` see it.
-import { hash } from 'node:crypto'
+// Installs and stops the service of the node that a command names.
 import { existsSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
-import { dirname, resolve } from 'node:path'
+import { dirname } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { resolvePaths, type Paths } from '../../base/config/paths.ts'
+import { findMachineUnit, type Place } from '../../base/cli/service-place.ts'
+import { defaultDirectory } from '../../base/config/paths.ts'
 import { ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
 import { lockHolder } from '../../base/storage/lock.ts'
-import { becomeOwner } from '../../base/system/owner.ts'
+import { becomeOwner, findOtherOwner } from '../../base/system/owner.ts'
 import { managerOf } from '../../base/system/services/choose.ts'
-import type { Manager, Service } from '../../base/system/services/manager.ts'
+import { makeLasting, pruneSpares } from '../../base/system/services/lasting-program.ts'
+import type { Service } from '../../base/system/services/manager.ts'
 import { stopSupervisor, supervisorLock } from './supervisor.ts'
 
-export interface Place {
-  paths: Paths
-  service: Service
-  manager: Manager
-}
+/** It is not in the node's directory, whose drive may be missing when the service starts. */
+export const sparesOf = ({ suffix, env }: Service): string => `${defaultDirectory('DATA', env)}-service${suffix}`
 
-export function placeOf({ flags, env }: Io): Place {
-  if (flags.api !== undefined)
-    throw new CodedError('E_USAGE', 'a service belongs to a directory on this machine, not to an API address', {
-      hint: 'leave out --api and KAIROS_API, and name the node with --path',
-    })
-  const paths = resolvePaths({ path: flags.path, env })
-  const isDefault = (flags.path ?? env['KAIROS_PATH'] ?? '') === ''
-  const places = ['XDG_DATA_HOME', 'XDG_CONFIG_HOME'].filter((name) => isDefault && env[name] !== undefined)
-  const service: Service = {
-    suffix: isDefault ? '' : `-${hash('sha256', paths.root).slice(0, 8)}`,
-    command: [process.execPath, resolve(process.argv[1]!), ...(isDefault ? [] : ['--path', paths.root])],
-    variables: Object.fromEntries(places.map((name) => [name, env[name]!])),
-    root: paths.root,
-    log: paths.log,
-    // A node that takes itself for a child of npm stops when its parent ends.
-    env: { ...env, npm_command: undefined },
-  }
-  return { paths, service, manager: managerOf(service) }
+/** @returns why this user must not have a service for the node; it completes "because …" */
+export async function findRival(place: Place): Promise<string | undefined> {
+  const unit = await findMachineUnit(place)
+  if (unit !== undefined) return `the machine’s unit ${unit.name} runs the node`
+  return findOtherOwner(place.paths) && 'the node belongs to another user'
 }
 
 /** Writes the definition of the service, and has it start at each login. */
-export async function define({ paths, service, manager }: Place): Promise<void> {
+export async function define(place: Place): Promise<void> {
+  const { paths, service, manager } = place
+  const rival = await findRival(place)
+  if (rival !== undefined)
+    throw new CodedError('E_SERVICE', `no service is installed, because ${rival}`, {
+      hint: 'a node has one service, which is its owner’s or the machine’s; `kairos up` starts the node',
+    })
   const odd = [...service.command, ...Object.values(service.variables)].find((word) => /\p{Cc}/u.test(word))
   if (odd !== undefined)
     throw new CodedError('E_SERVICE', `the path ${JSON.stringify(odd)} has a control character`, {
       hint: 'rename that directory',
     })
-  const definition = manager.definition()
+  const program = await makeLasting(service.command, sparesOf(service), service.env)
+  const definition = managerOf({ ...service, command: [...program, ...service.command.slice(2)] }).definition()
   const isNew = !existsSync(manager.file)
   if (dirname(manager.file) === paths.root) await ensureDirectory(paths.root)
   await mkdir(dirname(manager.file), { recursive: true })
@@ -57,10 +49,8 @@ export async function define({ paths, service, manager }: Place): Promise<void> 
     if (isNew) await rm(manager.file, { force: true })
     throw error
   }
-}
-
-export async function isInstalled({ manager }: Place): Promise<boolean> {
-  return existsSync(manager.file) && (await manager.isRegistered())
+  // A running node may have been started from an earlier copy.
+  if ((await lockHolder(paths.lock)) === undefined) await pruneSpares(program, sparesOf(service))
 }
 
 /**

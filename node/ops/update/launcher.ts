@@ -6,6 +6,7 @@ import { EXIT } from '../../base/host/error-kinds.ts'
 import { beginTrial } from '../../base/host/trial.ts'
 import { version } from '../../base/host/version.ts'
 import { acquireLock } from '../../base/storage/lock.ts'
+import { becomeOwner } from '../../base/system/owner.ts'
 import { become, Children, endAs, type End, type Program } from './child.ts'
 import {
   changeLaunchState,
@@ -28,15 +29,12 @@ const OWN_VERSION = version().version
 /** @returns the exit code of the program that ran instead of this one; undefined if this one is to run the command */
 export async function launch(paths: Paths, isRun: boolean): Promise<number | undefined> {
   const { root } = paths
-  if (!isRun) return thisProcess.launched === undefined ? forwardVerb(root) : undefined
+  if (!isRun) return thisProcess.launched === undefined ? forwardVerb(paths) : undefined
   const state = await readLaunchState(root)
   if (thisProcess.launched !== undefined || (state.trial ?? state.abandoned)?.isImage === true)
     return enterTrial(root, state)
   if (state.trial === undefined && currentOf(state) === undefined) return undefined
-  if (!isOwner(root))
-    throw new CodedError('E_UPDATE_LAUNCH', `${root} belongs to another user, and so does the release in it`, {
-      hint: 'run the node as that user',
-    })
+  runAsOwner(paths)
   return supervise(paths)
 }
 
@@ -49,15 +47,16 @@ export async function restart(paths: Paths): Promise<number> {
 }
 
 /** Verbs that open the node's files must be those of the release that wrote them. */
-async function forwardVerb(root: string): Promise<number | undefined> {
-  // Otherwise the node's user could make an administrator run any code.
-  if (!isOwner(root)) return undefined
+async function forwardVerb(paths: Paths): Promise<number | undefined> {
+  const { root } = paths
+  if (process.geteuid?.() !== 0 && !isOwner(root)) return undefined
   const state: LaunchState = await readLaunchState(root).catch(() => ({}))
   // A system image on trial runs the verbs too, and `restore` writes to the stores.
   if (state.trial?.isImage === true && state.trial.version === OWN_VERSION) beginTrial(state.trial.formats)
   const release = currentOf(state)
   const program = programOf(root, release, false)
   if (release === undefined || !existsSync(program.bin)) return undefined
+  runAsOwner(paths)
   become(program)
   return endAs(await new Children(false).run(program))
 }
@@ -163,6 +162,15 @@ function programOf(root: string, chosen: LaunchState['current'], hasLauncher: bo
 
 function installedBin(): string {
   return thisProcess.launched?.installed ?? process.argv[1]!
+}
+
+/** The node's user can change the release, and could otherwise make an administrator run any code. */
+function runAsOwner(paths: Paths): void {
+  becomeOwner(paths, { env: process.env, note: (text) => process.stderr.write(`${text}\n`) })
+  if (!isOwner(paths.root))
+    throw new CodedError('E_UPDATE_LAUNCH', `${paths.root} belongs to another user, and so does the release in it`, {
+      hint: 'run this command as that user',
+    })
 }
 
 function isOwner(root: string): boolean {

@@ -41,7 +41,7 @@ describe('kairos up', function () {
     const { code, stdout } = await coming
     expect(code).to.equal(0)
     expect(stdout).to.match(/^Created .*\nThe node runs as a service\.\n/)
-    expect(await managers.calls()).to.include('loginctl --no-ask-password enable-linger')
+    expect(await managers.calls()).to.include(`loginctl --no-ask-password enable-linger ${process.getuid!()}`)
     expect((await stop('unit')).stderr).to.include('The service stays installed')
   })
 

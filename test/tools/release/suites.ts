@@ -76,7 +76,10 @@ const CONTAINERS = [
   'bootstrap/base-image',
   'bootstrap/local-mesh',
   'bootstrap/monitoring',
+  'bootstrap/one-node',
   'bootstrap/ready.js',
+  'bootstrap/systemd',
+  'node/base/system/services',
 ]
 const VERBS = 'test/integration/app/verbs.test.ts'
 const RUST = 'npm run build:wasm -- --install'
@@ -144,7 +147,7 @@ export const SUITES: Suite[] = [
       'test/tools/on-demand/testcontainers',
     ),
     needsRoot: true,
-    debian: 'iptables',
+    debian: 'iptables mmdebstrap debian-archive-keyring',
     conda: { 'docker-compose': 'docker-compose' },
   },
   {

@@ -1,8 +1,9 @@
-import { homedir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { findHome } from '../names.ts'
 import { LOCAL_NETWORK } from '../system.ts'
 import { runTool } from '../tools.ts'
-import { order, xmlText, type Manager, type Service } from './manager.ts'
+import { firstTwo, fromXml, order, xmlText, type Manager, type Service } from './manager.ts'
 
 const HINT = 'log in at the screen of this Mac, and allow the item under General > Login Items in the System Settings'
 
@@ -11,7 +12,7 @@ export function launchd(service: Service): Manager {
   const { env, suffix, log } = service
   const name = `org.kairos-mesh.node${suffix}`
   const domain = `gui/${process.getuid?.()}`
-  const file = join(env['HOME'] ?? homedir(), 'Library', 'LaunchAgents', `${name}.plist`)
+  const file = join(findHome(env) ?? '/var/empty', 'Library', 'LaunchAgents', `${name}.plist`)
   const launchctl = (...args: string[]) => order('launchctl', args, env, HINT)
   const isLoaded = async () => (await runTool('launchctl', ['print', `${domain}/${name}`], env)).isOk
   async function unload(): Promise<void> {
@@ -23,6 +24,7 @@ export function launchd(service: Service): Manager {
     file,
     log,
     definition: () => plistOf(name, service),
+    readProgram: () => firstTwo(readFileSync(file, 'utf8'), /^ +<string>(.*)<\/string>$/gm).map(fromXml),
     register: () => launchctl('enable', `${domain}/${name}`),
     async isRegistered() {
       const { stdout } = await runTool('launchctl', ['print-disabled', domain], env)

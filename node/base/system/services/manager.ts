@@ -26,6 +26,8 @@ export interface Manager {
   log: string
   /** @throws {CodedError} E_SERVICE for a path that the manager would read as another one */
   definition(): string | Uint8Array
+  /** Reads the first two words of the command, Node and the program, back from the file. */
+  readProgram(): string[]
   /** Has the service start at each login. The caller has written the file. */
   register(): Promise<void>
   isRegistered(): Promise<boolean>
@@ -51,6 +53,14 @@ export async function order(program: string, args: string[], env: NodeJS.Process
   const { isOk, complaint } = await runTool(program, args, env)
   if (!isOk) throw new CodedError('E_SERVICE', `${[program, ...args].join(' ')} failed: ${complaint}`, { hint })
 }
+
+export function fromXml(text: string): string {
+  return text.replaceAll('&lt;', '<').replaceAll('&gt;', '>').replaceAll('&amp;', '&')
+}
+
+/** Returns the first group of the first two matches. */
+export const firstTwo = (text: string, pattern: RegExp): string[] =>
+  [...text.matchAll(pattern)].slice(0, 2).map(([, word]) => word!)
 
 export function xmlText(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')

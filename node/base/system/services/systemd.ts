@@ -1,10 +1,11 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { homedir } from 'node:os'
-import { isAbsolute, join } from 'node:path'
+import { isAbsolute, join, resolve } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { ALLOCATOR_ENV } from '../../host/allocator.ts'
+import { findHome } from '../names.ts'
 import { runTool } from '../tools.ts'
-import { FINAL_EXIT_CODES, order, type Manager, type Service } from './manager.ts'
+import { lingering } from './lingering.ts'
+import { FINAL_EXIT_CODES, firstTwo, order, type Manager, type Service } from './manager.ts'
 
 const MARK = '# Written by `kairos service install`'
 const HINT =
@@ -14,8 +15,12 @@ const HINT =
 export function systemd(service: Service): Manager {
   const { env, suffix } = service
   const name = `kairos${suffix}.service`
-  const { XDG_CONFIG_HOME = '', HOME = homedir() } = env
-  const file = join(isAbsolute(XDG_CONFIG_HOME) ? XDG_CONFIG_HOME : join(HOME, '.config'), 'systemd', 'user', name)
+  const home = findHome(env) ?? '/nonexistent'
+  // The manager starts before any shell, and seldom has the shell's variable. A unit that lies there already stays there.
+  const files = [resolve(home, '.config'), env['XDG_CONFIG_HOME'] ?? '']
+    .filter(isAbsolute)
+    .map((base) => join(base, 'systemd', 'user', name))
+  const file = files.find(existsSync) ?? files[0]!
   const systemctl = (...args: string[]) => order('systemctl', ['--user', ...args], env, HINT)
   return {
     kind: 'systemd',
@@ -26,9 +31,14 @@ export function systemd(service: Service): Manager {
       refuseForeign(file)
       return unitOf(service)
     },
+    readProgram() {
+      const [, words = ''] = /^ExecStart=.*\$@\\"" (.*)$/m.exec(readFileSync(file, 'utf8')) ?? []
+      return firstTwo(words, /"((?:\\.|[^"])*)"/g).map((word) => word.replaceAll(/\\(.)|([%$])\2/g, '$1$2'))
+    },
     async register() {
       await systemctl('daemon-reload')
-      await systemctl('enable', name)
+      // A manager that looks elsewhere knows no such name. It links a unit that is given by its path.
+      await systemctl('enable', name).catch(() => systemctl('enable', file))
     },
     isRegistered: async () => (await runTool('systemctl', ['--user', 'is-enabled', name], env)).isOk,
     start: () => systemctl('start', name),
@@ -45,13 +55,30 @@ export function systemd(service: Service): Manager {
       return state === '' ? undefined : !['inactive', 'failed', 'unknown'].includes(state)
     },
     stop: () => systemctl('stop', name),
-    outliveLogin: async () => void (await runTool('loginctl', ['--no-ask-password', 'enable-linger'], env)),
-    async advice() {
-      const { stdout } = await runTool('loginctl', ['show-user', `${process.getuid?.()}`, '--property=Linger'], env)
-      if (stdout.includes('Linger=yes')) return undefined
-      return 'The node stops when you log out. To run it from boot to shutdown, run `loginctl enable-linger`.'
-    },
+    ...lingering(home, env),
   }
+}
+
+/** A unit of the whole machine, such as `bootstrap/systemd/kairos.service`. */
+export interface MachineUnit {
+  name: string
+  /** The directory of its node, unless that is the default one of its user. */
+  root: string | undefined
+  user: string
+}
+
+/** Lists the machine's units whose names begin with `kairos`, and that run or are enabled. */
+export async function listMachineUnits(env: NodeJS.ProcessEnv): Promise<MachineUnit[]> {
+  const wanted = '--property=Id,User,Environment,ExecStart,UnitFileState,ActiveState'
+  const { stdout } = await runTool('systemctl', ['show', wanted, 'kairos.service', 'kairos*.service'], env)
+  return stdout
+    .split('\n\n')
+    .filter((unit) => /^(UnitFileState=enabled|ActiveState=activ)/m.test(unit))
+    .map((unit) => ({
+      name: /^Id=(.*)/m.exec(unit)?.[1] ?? 'kairos.service',
+      root: (/--path[ =](\S+)/.exec(unit) ?? /"KAIROS_PATH=(.*?)"/.exec(unit) ?? /KAIROS_PATH=(\S+)/.exec(unit))?.[1],
+      user: /^User=(.+)/m.exec(unit)?.[1] ?? 'root',
+    }))
 }
 
 /** A person may have written a unit of the same name. */

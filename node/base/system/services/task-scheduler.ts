@@ -1,13 +1,17 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { hostname, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { runTool, windowsTool } from '../tools.ts'
-import { order, xmlText, type Manager, type Service } from './manager.ts'
+import { firstTwo, fromXml, order, xmlText, type Manager, type Service } from './manager.ts'
 
 const HINT =
   'run this in a terminal on the desktop of your own account, and check in the Task Scheduler that you may create tasks'
+
+/** The ssh server of Windows ends all processes of a session with it, also detached ones. */
+export const ENDS_WITH_SSH = 'A node that was started over ssh stops when you log out.'
 
 /**
  * A task that runs at this user's logon. The Task Scheduler restarts no program that has failed, and it shows a window
@@ -30,11 +34,16 @@ export function taskScheduler(service: Service): Manager {
     file,
     log,
     definition: () => Buffer.from(`\uFEFF${taskOf(service, domain ? `${domain}\\${user}` : user)}`, 'utf16le'),
+    readProgram: () => firstTwo(readFileSync(file, 'utf16le'), /<(?:Command|Arguments)>"(.*?)"/g).map(fromXml),
     register: () => order(schtasks, ['/Create', '/TN', name, '/XML', file, '/F'], env, HINT),
     isRegistered,
     start: async () => void (await keepInBackground(service)),
     async unregister() {
       if (await isRegistered()) await order(schtasks, ['/Delete', '/TN', name, '/F'], env, HINT)
+    },
+    async advice() {
+      const lasting = `run \`kairos stop\`. Then log on at the desktop, or run \`schtasks /Run /TN "${name}"\` while you are logged on there`
+      return 'SSH_CONNECTION' in env ? `${ENDS_WITH_SSH} To keep it running, ${lasting}.` : undefined
     },
   }
 }

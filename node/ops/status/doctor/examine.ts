@@ -18,6 +18,7 @@ import { peerIdOfKey, sealOf } from '../../../base/sealing/node-key.ts'
 import { lockHolder } from '../../../base/storage/lock.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
+import { findServiceFault, placeOf } from '../../../base/cli/service-place.ts'
 import { readAccess } from '../../../base/system/access-lists.ts'
 import { IS_WINDOWS } from '../../../base/system/system.ts'
 
@@ -39,6 +40,7 @@ export async function examine(io: Io, onIncidents: (incidents: Finding[]) => voi
     () => undefined,
   )
   const local = checkFiles(config === undefined ? paths : applyConfiguredPaths(paths, config), io.env)
+  if (io.flags.api === undefined && existsSync(placeOf(io).manager.file)) local.push(checkService(io))
   const running = await lockHolder(paths.lock).catch(() => undefined)
   if (running === undefined && io.flags.api === undefined) {
     const { checkStores } = await import('./stores.ts')
@@ -72,6 +74,14 @@ function checkFiles(paths: Paths, env: NodeJS.ProcessEnv): Promise<Finding>[] {
       return checkDisk(paths)
     }),
   ]
+}
+
+function checkService(io: Io): Promise<Finding> {
+  return checked('service', async () => {
+    const fault = await findServiceFault(placeOf(io))
+    if (fault !== undefined) throw new CodedError('E_SERVICE', fault.message, { hint: fault.remedy })
+    return 'it is installed, and its program starts'
+  })
 }
 
 /** An invalid configuration has a finding of its own. */

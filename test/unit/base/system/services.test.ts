@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { lockHolder } from '../../../../node/base/storage/lock.ts'
 import { launchd } from '../../../../node/base/system/services/launchd.ts'
 import type { Service } from '../../../../node/base/system/services/manager.ts'
@@ -68,6 +68,21 @@ describe('a node as a service', () => {
     expect(() => manager.definition()).to.throw('would replace %TEMP%')
   })
 
+  it('reads its program back from each kind of definition', async () => {
+    const command = ['/opt/5% $a & <b>/node', "/opt/Zoë O'Neil\\bin.js", '--path', ODD]
+    for (const manager of [systemd, launchd, taskScheduler].map((make) => make({ ...service, command }))) {
+      await mkdir(dirname(manager.file), { recursive: true })
+      await writeFile(manager.file, manager.definition())
+      expect(manager.readProgram(), manager.kind).to.deep.equal(command.slice(0, 2))
+    }
+  })
+
+  it('says on Windows that it ends with an ssh session', async () => {
+    const adviceWith = (env: object) => taskScheduler({ ...service, env: { USERNAME: 'ann', ...env } }).advice()
+    expect(await adviceWith({})).to.equal(undefined)
+    expect(await adviceWith({ SSH_CONNECTION: '' })).to.contain('stops when you log out')
+  })
+
   it('is loaded anew by launchd at each start', async function () {
     needs(this, 'POSIX')
     const { env, calls } = await standInManagers(home)
@@ -95,6 +110,45 @@ describe('a node as a service', () => {
       expect(await calls())
         .to.include.members([`systemctl --user enable ${name}`, `systemctl --user disable --now ${name}`])
         .and.not.include(`systemctl --user start ${name}`)
+    })
+
+    it('lies in the home directory, whatever the shell says', () => {
+      const { file } = systemd({ ...service, env: { HOME: home, XDG_CONFIG_HOME: join(home, 'other') } })
+      expect(file).to.equal(join(home, '.config/systemd/user/kairos.service'))
+    })
+
+    it('does not linger with an encrypted home, and does not advise the command that has failed', async () => {
+      const { env, calls, refuse } = await standInManagers(home)
+      const manager = systemd({ ...service, env })
+      await mkdir(join(home, '.ecryptfs'))
+      await manager.outliveLogin()
+      expect(await manager.advice()).to.contain('encrypted')
+      expect((await calls()).join()).not.to.contain('enable-linger')
+      await rm(join(home, '.ecryptfs'), { recursive: true })
+      await refuse('No such device or address')
+      await manager.outliveLogin()
+      expect(await manager.advice())
+        .to.contain('No such device or address')
+        .and.not.contain('`loginctl enable-linger')
+    })
+
+    inFull.it('says why it would not start', async () => {
+      const { env } = await standInManagers(home)
+      const { file } = JSON.parse((await ask(env, 'install')).stdout)
+      await writeFile(file, systemd(service).definition())
+      expect(JSON.parse((await ask(env, 'status')).stdout).fault.message).to.contain('/opt/my node, which no longer')
+      await writeFile(join(home, 'bin.js'), 'throw new Error("broken")')
+      await writeFile(file, systemd({ ...service, command: [process.execPath, join(home, 'bin.js')] }).definition())
+      expect(JSON.parse((await ask(env, 'status')).stdout).fault.message).to.match(/its program fails: .*broken/)
+    })
+
+    it('is not installed beside a unit of the machine', async () => {
+      const { env } = await standInManagers(home)
+      const unit = `Id=kairos.service\nEnvironment=KAIROS_PATH=${home}/node\nUnitFileState=enabled`
+      await writeFile(join(home, 'System32/systemctl'), `#!/bin/sh\n[ "$1" != show ] || echo '${unit}'\n`)
+      const { code, stderr } = await kairosHere(['--path', join(home, 'node'), 'service', 'install'], { env })
+      expect([code, stderr.includes('the machine’s unit kairos.service')]).to.deep.equal([1, true])
+      expect(existsSync(join(home, '.config'))).to.equal(false)
     })
 
     it('neither replaces nor removes a unit that a person has written', async () => {
