@@ -25,7 +25,7 @@ describe('the clocks of a household', function () {
 
   it('are told apart by a light node, which has no weight', async () => {
     await mesh.join('phone', 'desk', '--role', 'light')
-    const rows = [/^desk +1\.00/m, /^nas +0\.00 .*set its clock/m, /^phone +1\.00 .*in step, without weight/m]
+    const rows = [/^desk +1\.00/m, /^nas +0\.00 .*set its clock/m, /^phone +1\.00 .*in step, but not counted/m]
     await mesh.shows('phone', /^T_sync +1\.00/m, /^T_global +0\.50 +not locked, with 1 of 2 voters/m, ...rows)
     mesh.setClock('nas', 0)
     await mesh.join('attic', 'desk')
@@ -46,7 +46,7 @@ describe('the clocks of a household', function () {
 
   it('start no epoch for jitter, or for a laptop that goes to sleep', async () => {
     await mesh.join('laptop', 'desk', '--sleeps')
-    await mesh.shows('nas', /^laptop +1\.00 .*without weight/m)
+    await mesh.shows('nas', /^laptop +1\.00 .*not counted/m)
     await delay(30_000)
     const [before, since] = [await readEpoch(), Date.now()]
     mesh.setClock('attic', 40)

@@ -4,17 +4,31 @@ import { EXIT, EXIT_MEANINGS } from '../host/error-kinds.ts'
 /** These topics come first. Features name the topics of their verbs, and may name others. */
 const FIRST_TOPICS = ['Setup', 'Node', 'Diagnostics', 'Members', 'Content', 'Chain', 'Coherence', 'Journal', 'State']
 
-const COMMONEST: Readonly<Record<string, string>> = {
-  up: 'create a mesh or join one, and keep the node running',
-  invite: 'print a ticket with which another machine can join',
-  status: 'show the nodes of the mesh, and how they are doing',
-  ui: 'open the node’s web page',
-  stop: 'stop the node',
-  add: 'store a file or directory; --pin keeps copies in the cell',
-  get: 'write stored content to disk',
-  folder: 'sync a private folder between devices',
-  query: 'ask every node of the mesh the same question',
-  doctor: 'find problems, and say what to do about them',
+/** The overview explains the verbs of the four uses and of looking after a node. It only names the others. */
+const MAIN_VERBS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'Run a node': {
+    'up, stop': 'start the node and keep it running, or stop it',
+    'status, ui': 'show how the nodes are doing, here or in a browser',
+  },
+  'Join a mesh': {
+    'invite, leave': 'print a ticket for `kairos up TICKET`, or leave the mesh',
+    'member, peer': 'list and manage the members, or the connections to them',
+  },
+  'Pin content': {
+    'add, pin': 'store files, and keep copies of them in the cell',
+    'get, cat, ls': 'write stored content to disk, print it, or list it',
+    'name, share': 'give content a name, or let other owners read it',
+  },
+  'Query peers': {
+    query: 'ask this node, another one or all of them a question',
+    coherence: 'show T_sync of this node, and T_global of the mesh',
+  },
+  'Look after a node': {
+    'doctor, log': 'find problems and their remedies, or read the log',
+    'config, update': 'change a setting, or install a new release',
+    'backup, restore': 'save the node in a file, or rebuild it from that file',
+    recover: 'find out what helps after an accident, and do it',
+  },
 }
 
 const EXIT_CODES = Object.entries(EXIT).map(([name, code]) => ({
@@ -70,18 +84,19 @@ export function useOverview(program: Command): void {
 }
 
 function overview(program: Command, help: Help): string {
-  const topics = byTopic(program)
-  const width = Math.max(...topics.map(([topic]) => topic.length))
-  const row = (label: string, words: string[]) => help.formatItem(label, width, words.join(', '), help)
-  const names = (verbs: Command[]) => verbs.map((verb) => verb.name())
-  const flags = help.visibleOptions(program).flatMap(({ long }) => (long === undefined ? [] : [long]))
+  const main = Object.values(MAIN_VERBS).flatMap((rows) => Object.keys(rows))
+  const explained = new Set(main.flatMap((term) => term.split(', ')))
+  const width = Math.max(...main.map((term) => term.length))
+  const row = ([term, text]: [string, string]): string => help.formatItem(term, width, text, help)
+  const others = byTopic(program).flatMap(([topic, verbs]) => {
+    const names = verbs.map((verb) => verb.name()).filter((name) => !explained.has(name))
+    return names.length === 0 ? [] : [row([topic, names.join(', ')])]
+  })
   return paragraphs([
     ...heading(program, help),
-    ['Common commands:', ...Object.entries(COMMONEST).map(([verb, text]) => row(verb, [text]))],
-    ['All commands:', ...topics.map(([topic, verbs]) => row(topic, names(verbs)))],
-    [help.boxWrap(`Options: ${flags.join(', ')}`, help.helpWidth ?? 80)],
+    Object.entries(MAIN_VERBS).flatMap(([use, rows]) => [`${use}:`, ...Object.entries(rows).map(row)]),
+    ['More commands:', ...others],
     [
-      'kairos up             starts a first node, which other machines can join',
       'kairos help COMMAND   explains one command, with examples',
       'kairos help --all     describes all commands, options and exit codes',
     ],

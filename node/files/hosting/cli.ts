@@ -38,6 +38,7 @@ export const register: Register = (program, io) => {
   )
   routeVerb(host, io, showHosting, {
     name: 'ls',
+    isDefault: true,
     description: 'list the tenants of this cell and its hosts, with the space that is used',
     examples: ['kairos host ls', 'kairos host ls --json'],
     text: hostingText,

@@ -42,7 +42,12 @@ export function create(node: NodeContext): RunningFeature {
         if (!sizes) return { ...page, pins: [...found, ...deferred] }
         const hasHosts = found.some(({ cid }) => mayHaveHosts(node, cid))
         const sized = await withSizes(found, node.content.local, hasHosts, statuses)
-        return { ...page, pins: [...(await withTenantsTotals(node, sized, signal)), ...deferred] }
+        const memory = (await node.pins?.countHidden?.())?.agreed
+        return {
+          ...page,
+          pins: [...(await withTenantsTotals(node, sized, signal)), ...deferred],
+          ...(memory ? { memory } : {}),
+        }
       }),
       serve(route.getPin, async ({ params: { path, stale }, signal }) => {
         const pin = markedPin(node, await reads(stale).get(path, signal))

@@ -233,7 +233,12 @@ export type PinRemovalDocument = z.output<typeof pinRemovalDocument>
 
 const next = z.string().nullable().describe('Pass this as `after` to get the next page; null on the last page')
 export const pinListDocument = z
-  .object({ pins: z.array(pinDocument), next, stale: staleMark })
+  .object({
+    pins: z.array(pinDocument),
+    next,
+    stale: staleMark,
+    memory: count.exactOptional().describe('With `sizes`, the number of pins of memory, which the list leaves out'),
+  })
   .meta({ id: 'PinListDocument' })
 export type PinListDocument = z.output<typeof pinListDocument>
 

@@ -16,9 +16,9 @@ import { totalOf, totalText } from './copies/total-text.ts'
 import type { HostedCopy } from './hosted-copies.ts'
 
 /** For example `120 agreed; here 80 pinned, 3 under way, 0 failed`. */
-export function pinSummaryText({ agreed, pinned, underWay, failed, isChecking }: PinSummary): string {
+export function pinSummaryText({ agreed, pinned, underWay, failed, isChecking, memory }: PinSummary): string {
   const here = `${pinned} pinned, ${underWay} under way, ${failed} failed${isChecking ? ', still being checked' : ''}`
-  return agreed === null ? here : `${agreed} agreed; here ${here}`
+  return `${agreed === null ? '' : `${agreed} agreed; here `}${here}${memory ? `; and ${memory} of memory` : ''}`
 }
 
 /** What people are shown as the name of a pin. */

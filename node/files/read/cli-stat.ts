@@ -20,7 +20,7 @@ function describe({ cid, type, size, dagSize, blocks, ...attributes }: StatDocum
   return list([
     ['cid', cid],
     ['type', type],
-    ['size', `${humanSize(size)} (${size} bytes)`],
+    ...(type === 'directory' ? [] : [['size', `${humanSize(size)} (${size} bytes)`] as [string, string]]),
     ...describeAttributes(attributes),
     ['stored', `${humanSize(dagSize)} in ${blocks} block${blocks === 1 ? '' : 's'}`],
   ])

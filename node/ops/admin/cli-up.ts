@@ -4,7 +4,7 @@ import { createClient } from '../../base/cli/client.ts'
 import { forThisNode, programOfThisNode, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { placeOf } from '../../base/cli/service-place.ts'
-import { printable } from '../../base/cli/text.ts'
+import { printable, shellWord } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { showId } from '../../base/http/identity-routes.ts'
 import { makeOffer, setUp, setUpOptions, widestScope, type SetUpFlags } from '../../mesh/membership/index.ts'
@@ -64,7 +64,11 @@ async function up(io: Io, ticket: string | undefined, flags: Flags, typed: Optio
   const { advice, ...running } = await bringUp(io, place, flags.service)
   if (isNewOperator) advice.push(...(await makeOffer(io)))
   const client = createClient(io)
-  const { reasons, admission } = await awaitReady(io, () => client.ask(showStatus))
+  const { reasons, admission } = await awaitReady(io, async () => {
+    const status = await client.ask(showStatus)
+    if (status.isRemoved && ticket !== undefined && made.outcome === 'existing') throw wasRemoved(place.paths.root)
+    return status
+  })
   const { peerId, name, role, cell, meshId, addresses } = await client.ask(showId)
   const document: UpDocument = {
     ...outcome,
@@ -85,4 +89,14 @@ async function up(io: Io, ticket: string | undefined, flags: Flags, typed: Optio
   const lines = describeUp(document, advice, programOfThisNode(io)).map((line) => printable(forThisNode(io, line)))
   await io.document(document, () => lines.join('\n'))
   if (io.flags.json) for (const sentence of advice) io.note(sentence)
+}
+
+function wasRemoved(root: string): CodedError {
+  return new CodedError(
+    'E_ALREADY_MEMBER',
+    'this machine’s node was removed from the mesh, and a ticket cannot bring it back',
+    {
+      hint: `run \`kairos stop\`, move ${shellWord(root)} away, and repeat this command; the ticket has not been used`,
+    },
+  )
 }

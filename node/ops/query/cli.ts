@@ -116,6 +116,8 @@ async function askOnce(io: Io, client: Client, params: Params, flags: Flags): Pr
   const fields = columns?.map((name) => fieldNamed(what, name))
   const report = new Report(io, params)
   await report.printRows(client.rows(queryMesh, { ...params, columns: io.flags.json ? columns : undefined }), fields)
+  if (what === 'pins' && params.all && (params.cid ?? where) === undefined && !io.flags.json)
+    io.note('A node that holds no pin has no row.')
   if (!report.isEmpty || flags.watch) return
   const { all, cell, role, label, nodes, afterNode } = params
   const isLocal = (flags.peer ?? all ?? cell ?? role ?? label ?? nodes ?? afterNode) === undefined

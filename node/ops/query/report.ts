@@ -1,6 +1,6 @@
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { noteCut, widthOf, type Io } from '../../base/cli/io.ts'
-import { shellWord, someOf } from '../../base/cli/text.ts'
+import { printable, shellWord, someOf } from '../../base/cli/text.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 import type { GivenParams } from '../../base/http/route.ts'
 import { MAX_LISTED_PEERS } from '../../mesh/network/index.ts'
@@ -19,6 +19,9 @@ export class Report {
   /** By peer id. */
   readonly #nodes = new Map<string, { name: string; rows: number; last?: unknown; next?: string }>()
   readonly #cuts: string[] = []
+  readonly #notes = new Set<string>()
+  /** The names of the nodes whose notes were left out. */
+  readonly #repeaters = new Set<string>()
   /** The error of `--strict`, which follows the output. */
   #failure: unknown
 
@@ -55,9 +58,14 @@ export class Report {
       await head()
       sums?.add(row)
       isSummed = sums !== undefined && this.#nodes.size > MAX_LISTED_PEERS + 1
-      if (!isSummed) await io.row(row, (width) => queryLine(what, row, width, columns))
+      if (!isSummed && !(sums !== undefined && this.#isRepeatedNote(row)))
+        await io.row(row, (width) => queryLine(what, row, width, columns))
     }
     await head()
+    if (this.#repeaters.size > 0)
+      this.#cuts.push(
+        `A note stands only once. The same notes of ${someOf([...this.#repeaters])} are left out; --json lists all.`,
+      )
     if (isSummed) {
       for (const { name } of this.#cutNodes()) sums!.markPartial(name)
       await io.write(`\n${sums!.text(widthOf(io))}\n`)
@@ -65,6 +73,17 @@ export class Report {
       this.#cuts.push(`The table is cut after ${MAX_LISTED_PEERS + 1} of ${size} nodes; --json or --nodes N lists all.`)
     }
     this.#end()
+  }
+
+  /** The nodes of a healthy mesh all give the same advice. */
+  #isRepeatedNote({ peerId, name, data }: QueryRow): boolean {
+    const finding = new UntrustedValue(data)
+    if (this.#params.what !== 'doctor' || finding.at('verdict').value() !== 'note') return false
+    const text = `${finding.at('check').text()} ${finding.at('message').text()}`
+    const isRepeated = this.#notes.has(text)
+    this.#notes.add(text)
+    if (isRepeated) this.#repeaters.add(printable(name || peerId))
+    return isRepeated
   }
 
   async *#watched(rows: AsyncIterable<QueryRow>): AsyncGenerator<QueryRow> {

@@ -21,6 +21,10 @@ export const statusDocument = nodeDocument
     uptimeSeconds: z.number(),
     ready: z.boolean(),
     reasons: z.array(z.string()),
+    isRemoved: z
+      .literal(true)
+      .exactOptional()
+      .describe('The node is not ready, and a peer says that it was removed or has left'),
     peers: z.object({ connected: count, known: count }),
     network: reachSummary,
     operators: z.object({ total: count, toleratedFaults: count }),

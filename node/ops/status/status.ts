@@ -44,6 +44,7 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
     uptimeSeconds,
     ready,
     reasons,
+    ...(!ready && isRemoved(parts) && { isRemoved: true as const }),
     peers: network.peerCounts(),
     network: network.reachSummary(),
     operators: { total: chain.operators, toleratedFaults: chain.toleratedFaults },
@@ -96,9 +97,14 @@ function valueOf({ t, magnitudeSquared, collapsed, nEff, falseAlarm }: Coherence
   return { t, magnitudeSquared, collapsed, nEff, falseAlarm }
 }
 
-function needsRecovery({ cell, refusals }: Parts, chainProblem = ''): boolean {
+function isRemoved({ refusals }: Parts): boolean {
+  return refusals.ofThisNode().some(({ code }) => code === 'E_CERT_REVOKED' || code === 'E_MEMBER_LEFT')
+}
+
+function needsRecovery(parts: Parts, chainProblem = ''): boolean {
   // A node that was removed sees no quorum either, although no machine is lost.
-  if (refusals.ofThisNode().some(({ code }) => code === 'E_CERT_REVOKED' || code === 'E_MEMBER_LEFT')) return false
+  if (isRemoved(parts)) return false
+  const { cell } = parts
   const hasNoQuorum = cell !== undefined && !cell.status.hasQuorum && cell.status.absent.length > 0
   return hasNoQuorum || /^E_(MESH_NO_QUORUM|MESH_HALTED|CHAIN_RECOVERED)$/.test(chainProblem)
 }

@@ -10,18 +10,20 @@ import { folded } from './words.ts'
 export async function glyphMeant(client: Client, text: string): Promise<string> {
   if (contentPath(text) !== undefined || isNamed(text)) return contentMeant(client, text)
   // A glyph can be read, spoken and set as a reminder while the cell has no quorum.
-  const cids = await glyphsCalled(client, text, false).catch((error: unknown) =>
-    codeOf(error) === 'E_NO_QUORUM' ? glyphsCalled(client, text, true) : Promise.reject(error),
-  )
+  const cids = await glyphsCalled(client, text, false).catch((error: unknown): string[] | Promise<string[]> => {
+    if (codeOf(error) === 'E_NOT_IN_ROLE') return []
+    return codeOf(error) === 'E_NO_QUORUM' ? glyphsCalled(client, text, true) : Promise.reject(error)
+  })
   const [first, second] = cids
   if (second !== undefined)
     throw new CodedError('E_INVALID_INPUT', `${cids.length} glyphs are called ${text}`, {
       hint: `give the CID: ${first} or ${second}`,
     })
   if (first !== undefined) return first
-  if ((await askRole(client)) === 'witness')
-    throw new CodedError('E_INVALID_INPUT', `a witness cannot know whether a glyph of its cell is called ${text}`, {
-      hint: 'give the CID, or ask a full or light node',
+  const role = await askRole(client)
+  if (role === 'witness' || role === 'relay')
+    throw new CodedError('E_NOT_IN_ROLE', `a ${role} cannot know whether a glyph of its cell is called ${text}`, {
+      hint: 'ask a full or light node',
     })
   throw new CodedError('E_INVALID_INPUT', `no glyph is called ${text}`, {
     hint: '`kairos glyph ls` lists them, and `kairos glyph add --included` adds those that come with Kairos',

@@ -3,11 +3,13 @@ import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 import type { PeerId } from '@libp2p/interface'
 import type { Part } from './past/parts.ts'
-import type { WitnessRow } from './schemas.ts'
+import type { MemoryDocument, WitnessRow } from './schemas.ts'
 
 export interface Journals {
   /** Lists the journals of other nodes that this node follows. */
   listFollowed(): WitnessRow[]
+  /** Lists the snapshots that a node took between two times, in Unix ms. */
+  findSnapshots(asked: { peer: string; from: number; to: number }, signal: AbortSignal): Promise<MemoryDocument[]>
   /** Cuts all journals on this node into stretches. */
   listParts(): Promise<Part[]>
   /** Stores the entries of these parts that this node lacks. */

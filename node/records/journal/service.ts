@@ -54,7 +54,10 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
   const storeOf = async (peer: string | undefined): Promise<JournalStore> => (await held.of(peer)).store
   const ask = async () => new (await import('./past/questions.ts')).Questions(node, running, held)
   return {
-    provides: provide(node, running),
+    provides: {
+      ...provide(node, running),
+      findSnapshots: async (...asked) => Array.fromAsync((await ask()).snapshots(...asked)),
+    },
     start: () => running.start((headAtStop) => observer.open(headAtStop)),
     stop: () => running.stop(),
     handlers: running.servePeers(),
@@ -126,7 +129,7 @@ function ownHandlers(route: typeof routes, observer: Observer): Handler[] {
   ]
 }
 
-function provide(node: NodeContext, running: RunningJournal): Journals {
+function provide(node: NodeContext, running: RunningJournal): Omit<Journals, 'findSnapshots'> {
   return {
     listFollowed: () => running.listFollowed(),
     listParts: () => running.past.listParts(),

@@ -71,7 +71,14 @@ const keptMemory = z
       .exactOptional()
       .describe('After a sealing, the light nodes whose older entries wait for the next one'),
     snapshots: z
-      .array(z.object({ cid: z.string(), created: isoTime }))
+      .array(
+        z.object({
+          cid: z.string(),
+          created: isoTime,
+          name: z.string().exactOptional().describe('The node that took it'),
+          note: z.string().exactOptional(),
+        }),
+      )
       .exactOptional()
       .describe(`The newest ${MAX_LISTED_SNAPSHOTS} pinned snapshots, in the list of the memory`),
     moreSnapshots: count.exactOptional().describe('How many older ones `snapshots` leaves out'),

@@ -21,6 +21,9 @@ import * as route from './routes.ts'
 import { Sealer } from './sealer.ts'
 import { pinSnapshot } from './snapshot.ts'
 
+/** The list of snapshots waits this long for their blocks and notes. */
+const DESCRIBE_MS = 2000
+
 const PACE = { everyMs: 600_000, delayMs: 60_000 }
 /** Work that seals first waits no longer than this. */
 const SEAL_FIRST_MS = 30_000
@@ -61,9 +64,9 @@ export function create(node: NodeContext): RunningFeature<PinnedMemory> {
     checks: async () => (readSettings(node) ? [check(last ?? (await survey(stopping.signal)), sealer.problem)] : []),
     handlers: [
       serveRecovery(node),
-      serve(route.listMemory, async ({ signal }) => ({
+      serve(route.listMemory, async ({ caller, signal }) => ({
         ...(await survey(signal)),
-        ...(await listSnapshots(node, signal)),
+        ...(await listSnapshots(node, caller.peer !== undefined, signal)),
       })),
       serve(route.readMemory, ({ params, signal }) => readContent(node, params, signal)),
       serve(route.keepMemory, ({ params, signal }) =>
@@ -149,12 +152,39 @@ async function describe(node: NodeContext, signal: AbortSignal): Promise<route.K
 
 async function listSnapshots(
   node: NodeContext,
+  isForPeer: boolean,
   signal: AbortSignal,
 ): Promise<Pick<route.KeptMemory, 'snapshots' | 'moreSnapshots'>> {
   const all: { cid: string; created: string }[] = []
   for await (const { cid, created } of listPins(node, 'snapshot', signal)) all.push({ cid, created })
-  const snapshots = all.sort((a, b) => a.created.localeCompare(b.created)).slice(-route.MAX_LISTED_SNAPSHOTS)
-  return { snapshots, moreSnapshots: all.length - snapshots.length }
+  const newest = all.sort((a, b) => a.created.localeCompare(b.created)).slice(-route.MAX_LISTED_SNAPSHOTS)
+  const brief = anySignal([signal, AbortSignal.timeout(DESCRIBE_MS)])
+  const describe = async (pin: (typeof all)[number]) => ({
+    ...pin,
+    ...(await describeSnapshot(node, pin.cid, isForPeer, brief)),
+  })
+  return { snapshots: await Promise.all(newest.map(describe)), moreSnapshots: all.length - newest.length }
+}
+
+/** A note that was not shared stands only in its author's journal, and no peer is told it. What cannot be read is left out. */
+async function describeSnapshot(
+  node: NodeContext,
+  cid: string,
+  isForPeer: boolean,
+  signal: AbortSignal,
+): Promise<{ name?: string; note?: string }> {
+  const { name, note, time, signers = {} } = (await readContent(node, { cid }, signal).catch(() => undefined)) ?? {}
+  if (name === undefined) return {}
+  if (note !== undefined || isForPeer) return { name, ...(note && { note }) }
+  const timeMs = Date.parse(time!)
+  const asked = { peer: Object.keys(signers)[0]!, from: timeMs, to: timeMs }
+  const found = (
+    await node
+      .use(journal)
+      .findSnapshots(asked, signal)
+      .catch(() => [])
+  )[0]?.note
+  return { name, ...(found && { note: found }) }
 }
 
 function check({ isOn, from, to, bytes, roots }: route.KeptMemory, problem: string | undefined): Finding {

@@ -125,11 +125,11 @@ export function formatKept(kept: KeptMemory): string {
     root.state,
     root.heldAt.join(', ') || '-',
   ])
-  const snapshots = (kept.snapshots ?? []).map(({ cid, created }) => [cid, created])
+  const snapshots = (kept.snapshots ?? []).map(({ cid, created, name = '-', note = '' }) => [cid, created, name, note])
   return [
     `${head.trimEnd()}\n`,
     ...(rows.length === 0 ? [] : [table(['ROOT', 'FROM', 'TO', 'SIZE', 'STATE', 'HELD AT'], rows)]),
-    ...(snapshots.length === 0 ? [] : [table(['SNAPSHOT', 'PINNED'], snapshots)]),
+    ...(snapshots.length === 0 ? [] : [table(['SNAPSHOT', 'PINNED', 'NODE', 'NOTE'], snapshots)]),
   ].join('\n')
 }
 

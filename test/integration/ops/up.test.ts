@@ -29,7 +29,7 @@ describe('kairos up', function () {
   })
   after(async () => {
     if (stage === undefined) return
-    await Promise.all(['desk', 'nas', 'unit', 'taken'].map(stop))
+    await Promise.all(['desk', 'nas', 'unit', 'taken', 'gone'].map(stop))
     await stage.close()
   })
 
@@ -70,6 +70,16 @@ describe('kairos up', function () {
       expect([code, stderr.split(':')[0]]).to.deep.equal([4, 'error E_ALREADY_MEMBER'])
     }
     expect(await readFile(stage.path('unit', 'genesis'), 'utf8')).to.equal(genesis)
+  })
+
+  it('says that a new ticket cannot bring a removed node back', async () => {
+    const invite = async () => (await stage.did('desk', ['invite', '--role', 'witness', '-q'])).trim()
+    expect((await up('gone', await invite(), '--name', 'gone', '--no-service', ...TEST)).code).to.equal(0)
+    await stage.did('desk', ['member', 'rm', 'gone'])
+    await stop('gone')
+    const { code, stderr } = await up('gone', await invite(), '--no-service')
+    await stop('gone')
+    expect([code, stderr.includes('was removed from the mesh')], stderr).to.deep.equal([4, true])
   })
 
   it('refuses flags that do not fit, and a damaged ticket, before it creates anything', async () => {

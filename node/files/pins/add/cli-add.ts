@@ -32,7 +32,7 @@ import { BYTES_TYPE, CAR_TYPE, PATH_TYPE, TAR_TYPE } from '../../../base/http/ro
 import type { Ignores } from '../../../base/storage/ignore.ts'
 import { examples, type Register, listArgument, repeatedArgument } from '../../../base/cli/program.ts'
 import { createProgress, createStatusLine, type Progress } from '../../../base/cli/progress.ts'
-import { humanSize, printable } from '../../../base/cli/text.ts'
+import { humanSize, printable, someOf } from '../../../base/cli/text.ts'
 import { TreeSummary } from './tree-summary.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
 
@@ -138,6 +138,9 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
   })
   progress.clear()
   job.summary.print(io, flags.onlyHash === undefined ? 'added' : 'hashed')
+  const { executables } = job.summary
+  if (executables.length > 0 && !io.flags.quiet && flags.onlyHash === undefined)
+    io.note(`The executable bit of ${printable(someOf(executables))} is not stored. To keep it, add --preserve-mode.`)
   if (flags.quieter === undefined) tellOfSharing(io, job)
 }
 
@@ -262,6 +265,7 @@ async function* handedOver(io: Io, [given = '', ...others]: string[], flags: Job
       line.clear()
       yield row
     }
+    if (found.mode & 0o100n) flags.summary.executables.push(given)
   } finally {
     line.clear()
   }
@@ -364,6 +368,7 @@ async function* filesOf(io: Io, paths: string[], flags: Job): AsyncIterable<TarE
     hasAttributes: keepsAttributes(flags),
     note: io.note,
     leftOut: (text) => flags.summary.leftOut.push(text),
+    onExecutable: (path) => flags.summary.executables.push(path),
     warn: (text) => warn(io, text),
     signal: io.signal,
   }

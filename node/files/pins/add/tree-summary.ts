@@ -5,6 +5,7 @@ import type { TarEntry } from '../../content/index.ts'
 /** What `add` says after a tree, where a long list of files cannot push it out of sight. */
 export class TreeSummary {
   readonly leftOut: string[] = []
+  readonly executables: string[] = []
   readonly #counts = { file: 0, directory: 0, symlink: 0 }
   #bytes = 0
 

@@ -43,7 +43,7 @@ import { contentMeant, versionsOf } from '../meant.ts'
 import type { GivenParams } from '../../../base/http/route.ts'
 import { askRole, noteOwnView, type OwnView } from '../../../base/cli/own-view.ts'
 import { staleFlag } from '../../../base/cli/stale.ts'
-import { printable, shellWord } from '../../../base/cli/text.ts'
+import { counted, printable, shellWord } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
 import { showVerify } from '../../content/index.ts'
 import { peerFlag } from '../../../base/cli/peer-flag.ts'
@@ -319,11 +319,14 @@ function registerLs(pin: Command, io: Io): void {
     }
     const role = await askRole(client)
     noteOwnView(io, role, OWN_PINS)
+    let hidden = 0
     await pages(io, flags, {
       load: (page) => client.ask(listPins, io.flags.quiet ? page : { ...page, sizes: true }),
-      rowsOf: ({ pins }: PinListDocument) => pins,
+      rowsOf: ({ pins, memory = 0 }: PinListDocument) => ((hidden = memory), pins),
       text: (pins, isFirst) => textOf(io, pins, () => pinsText(pins, isFirst, widthOf(io))),
     })
+    if (hidden > 0 && !io.flags.json)
+      io.note(`\`kairos memory ls\` lists ${counted(hidden, 'more pin')}, of snapshots and journals.`)
     if (role === 'light' && !flags.local && !io.flags.json && !io.flags.quiet) await showOwnPins(io, client, flags)
   })
   examples(

@@ -47,7 +47,7 @@ function formatNodes(overview: SyncOverview, width: number | undefined): string 
     ...(hasCells ? [row.cell] : []),
     formatT(row.tSync),
     offsets[at]!.padStart(room),
-    row.state !== 'in-step' ? describeRow(row) : row.counts ? '' : 'in step, without weight',
+    row.state !== 'in-step' ? describeRow(row) : row.counts ? '' : 'in step, but not counted',
   ])
   const header = ['NODE', ...(hasCells ? ['CELL'] : []), 'T_SYNC', offset.padStart(room), '']
   return narrowTable(header, rows, width, { ids: ['NODE'], drop: hasCells ? ['CELL'] : [] })

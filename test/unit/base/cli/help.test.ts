@@ -9,11 +9,11 @@ import { memoryIo } from '../../../helpers/memory-io.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 
 describe('kairos help', () => {
-  inFull.it('explains ten common verbs first, and then names every verb', async () => {
+  inFull.it('explains the verbs of the four uses first, and then names every other verb', async () => {
     const { stdout } = await kairosHere(['help'])
     const lines = stdout.trimEnd().split('\n')
-    expect(stdout).to.match(/\nCommon commands:\n(  \w+  +\w+ .*\n){10}\nAll commands:/)
-    expect(lines.length).to.be.at.most(36)
+    expect(stdout).to.match(/\nRun a node:\n.*\nJoin a mesh:\n.*\nPin content:\n.*\nQuery peers:\n.*\nMore commands:/s)
+    expect(lines.length).to.be.at.most(40)
     expect(lines.filter((line) => line.length > 80)).to.deep.equal([])
     expect(stdout.split(/[\s,]+/)).to.include.members(Object.keys(VERBS))
     expect((await kairosHere(['--help'])).stdout).to.equal(stdout)
@@ -54,10 +54,10 @@ describe('kairos help', () => {
   it('lists a new verb under the topic that it names, or under Other', () => {
     const program = createProgram()
     useOverview(program)
-    program.command('add').helpGroup('Content')
+    program.command('copy').helpGroup('Content')
     program.command('mount').helpGroup('Content')
     program.command('lock').helpGroup('Keys')
     program.command('note')
-    expect(program.helpInformation()).to.match(/Content +add, mount\n +Keys +lock\n +Other +note\n/)
+    expect(program.helpInformation()).to.match(/Content +copy, mount\n +Keys +lock\n +Other +note\n/)
   })
 })

@@ -47,8 +47,9 @@ export class Return {
       .some(([path, { content }]) => content.kind !== 'ignored' && keyOf(content) !== keyOf(remote.get(path)))
   }
 
+  /** Ends the wait of every path that was changed without the home cell. Just after its return, `awaited` is still empty. */
   release(): void {
-    this.#released = new Set([...this.#released, ...this.awaited.keys()])
+    this.#released = new Set(this.#folder.index.handed.revisions().map(([path]) => path))
   }
 
   /** Keeps the commits that other devices know of. A device that is always on thus passes them from one laptop to the other. */
