@@ -119,11 +119,12 @@ function describeRest(peers: MeshView['peers']): string[] {
   return more > 0 ? [`and ${counted(more, 'more node')}; \`kairos peers\` lists them`] : []
 }
 
-function describePins({ agreed, pinned, underWay, failed, isChecking }: NonNullable<StatusDocument['pins']>): string {
+function describePins({ agreed, pinned, underWay, failed, isChecking, memory }: NonNullable<StatusDocument['pins']>): string {
   const open = [
     ...(underWay > 0 ? [`${underWay} on the way`] : []),
     ...(failed > 0 ? [`${failed} failed`] : []),
     ...(isChecking ? ['still being checked'] : []),
+    ...(memory ? [`and ${memory} of memory`] : []),
   ]
   const here = [`${pinned} on this node`, ...open].join(', ')
   return agreed === null ? `${here}; \`kairos pin ls\` lists those of the cell` : `${agreed} in the cell, ${here}`

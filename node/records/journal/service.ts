@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { isQuiet } from '../../../consensus/chain/pace.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { rest as pause } from '../../../protocols/shared/pause.ts'
@@ -56,7 +57,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
   return {
     provides: {
       ...provide(node, running),
-      findSnapshots: async (...asked) => Array.fromAsync((await ask()).snapshots(...asked)),
+      findSnapshots: async (...asked) => Readable.from((await ask()).snapshots(...asked)).toArray(),
     },
     start: () => running.start((headAtStop) => observer.open(headAtStop)),
     stop: () => running.stop(),
