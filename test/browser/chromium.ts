@@ -6,8 +6,12 @@ const NAMES = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-s
 
 /** @returns path of the system's Chromium: `CHROMIUM` of the environment, or the first on the PATH; undefined if none */
 export function findChromium({ CHROMIUM, PATH = '' } = process.env): string | undefined {
-  const onPath = PATH.split(delimiter).flatMap((folder) => NAMES.map((name) => join(folder, name)))
-  return (CHROMIUM === undefined ? onPath : [CHROMIUM]).find(isExecutable)
+  return findProgram(NAMES, CHROMIUM, PATH)
+}
+
+export function findProgram(names: string[], given: string | undefined, path: string): string | undefined {
+  const onPath = path.split(delimiter).flatMap((folder) => names.map((name) => join(folder, name)))
+  return (given === undefined ? onPath : [given]).find(isExecutable)
 }
 
 function isExecutable(path: string): boolean {

@@ -1,7 +1,7 @@
 import { assert } from 'chai'
 import type { NodeHere } from '../helpers/here.ts'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 const STICKING_OUT = `[...document.querySelectorAll('body :not(.scrolls *)')]
   .filter((one) => one.getBoundingClientRect().right > innerWidth).slice(0, 5).map((one) => one.cloneNode().outerHTML)`
@@ -19,7 +19,7 @@ describe('the page: acting, confirming and staying current', () => {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one')
+    await serve(stage, 'one')
     const ticket = (await stage.did('one', ['invite', '--role', 'full', '-q'])).trim()
     const env = { KAIROS_API_PORT: '0' }
     await stage.did('two', ['join', ticket, '--name', 'two', '--listen', '/ip4/127.0.0.1/tcp/0'], { env })

@@ -1,5 +1,5 @@
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 describe('the page: alerts and forecasts', () => {
   let stage: Stage
@@ -7,7 +7,7 @@ describe('the page: alerts and forecasts', () => {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one', { KAIROS_WATCH_FOR_S: '1', KAIROS_WATCH_STEP_S: '1' })
+    await serve(stage, 'one', { KAIROS_WATCH_FOR_S: '1', KAIROS_WATCH_STEP_S: '1' })
     await stage.did('one', ['alerts'])
     const { url, token } = await stage.json('one', 'signal add heat --push --level --times utc'.split(' '))
     await stage.did('one', ['alerts'])

@@ -4,6 +4,15 @@ import { assert } from 'chai'
 import type { Hook } from 'mocha'
 import type { BrowserContext, Locator, Page } from 'playwright-core'
 import { findChromium, startChromium } from '../browser/chromium.ts'
+import type { Stage } from '../helpers/processes.ts'
+
+/** The program of the installed package, if there is one. A node of that program serves the page that was built into it. */
+export const INSTALLED = process.env['TEST_BIN']
+
+/** Runs a node whose page is looked at. */
+export function serve(stage: Stage, node: string, env: NodeJS.ProcessEnv = {}): Promise<{ stop(): Promise<unknown> }> {
+  return INSTALLED === undefined ? stage.run(node, env) : stage.runApart(node, [], { env, bin: INSTALLED })
+}
 
 /** Not committed; a person looks at them. */
 const PICTURES = fileURLToPath(new URL('../../.kairos/page/', import.meta.url))

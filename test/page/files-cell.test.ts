@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import type { NodeHere } from '../helpers/here.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
 import { writeTree } from '../helpers/content/gateway.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 describe('files on the pages of a cell with a light node', function () {
   // Each test continues where the one before has ended.
@@ -21,7 +21,7 @@ describe('files on the pages of a cell with a light node', function () {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one')
+    await serve(stage, 'one')
     two = await join('two', 'full')
     await join('laptop', 'light')
     await writeTree(stage.path(), {

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import type { Locator } from 'playwright-core'
 import { eventually, Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { INSTALLED, Looking } from './browser.ts'
 import { writeTree } from '../helpers/content/gateway.ts'
 
 const COPY = 'list.conflict-laptop-1a2b3c4d.txt'
@@ -17,7 +17,7 @@ describe('files on the page (short)', function () {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.runApart('one')
+    await stage.runApart('one', [], { bin: INSTALLED })
     await writeTree(stage.path(), {
       'notes/list.txt': 'milk',
       [`notes/${COPY}`]: 'butter',

@@ -3,7 +3,7 @@ import { documentAt } from '../../bootstrap/local-mesh/client.ts'
 import { makeWavePhase } from '../../bootstrap/recording/wave.ts'
 import { rest } from '../../protocols/shared/pause.ts'
 import { document, eventually, Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 describe('the frequency of the sites on the page', () => {
   const [over, originMs, sensors] = [new AbortController(), Date.now(), []]
@@ -22,7 +22,7 @@ describe('the frequency of the sites on the page', () => {
   before(async () => {
     stage = await Stage.open()
     await stage.did('north', ['init', '--name', 'north', '--profile', 'test'])
-    await stage.run('north')
+    await serve(stage, 'north')
     const ticket = await stage.did('north', ['invite', '--role', 'light', '--allow', 'all', '-q'])
     await stage.did('south', ['join', ticket.trim(), '--name', 'south', '--profile', 'test'])
     await stage.run('south')
@@ -51,7 +51,7 @@ describe('the frequency of the sites on the page', () => {
     await eventually('the event is over', async () => (await listEvents())?.events[0]?.end)
     looking = await Looking.at((await stage.did('north', ['ui', '--no-open'])).trim())
     const { page } = looking
-    const plot = page.locator('frequency-plot')
+    const plot = page.locator('signal-plot')
     await page.getByRole('link', { name: 'Coherence', exact: true }).click()
     for (const site of ['north', 'south'])
       await plot

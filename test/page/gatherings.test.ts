@@ -1,5 +1,5 @@
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 describe('the page: gatherings', () => {
   let stage: Stage
@@ -7,7 +7,7 @@ describe('the page: gatherings', () => {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one')
+    await serve(stage, 'one')
     await stage.did('one', ['glyph', 'add', '--included'])
     await stage.did('one', ['practice', 'gather', 'resonance', '--at', '30m', '--for', '20m'])
     looking = await Looking.at((await stage.did('one', ['ui', '--no-open'])).trim())

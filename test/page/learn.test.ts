@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { CELLS, rowsOf } from '../helpers/compute/learning.ts'
 import { Operators } from '../helpers/chain/operators.ts'
-import { Looking } from './browser.ts'
+import { INSTALLED, Looking } from './browser.ts'
 
 describe('learning plans on the page', () => {
   let mesh: Operators
@@ -10,7 +10,7 @@ describe('learning plans on the page', () => {
   before(async () => {
     mesh = await Operators.open()
     await mesh.found(CELLS)
-    await mesh.runApart('alpha')
+    await mesh.runApart('alpha', {}, INSTALLED)
     looking = await Looking.at((await mesh.stage.did('alpha', ['ui', '--no-open'])).trim())
   })
   after(async () => {

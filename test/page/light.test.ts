@@ -4,7 +4,7 @@ import type { PeerRow } from '../../node/app/start/operations.ts'
 import { Operators } from '../helpers/chain/operators.ts'
 import { freePort } from '../helpers/ports.ts'
 import { eventually } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { INSTALLED, Looking } from './browser.ts'
 
 /** Of several blocks. */
 const FILE = Buffer.alloc(3_000_000, 'a file that the mesh keeps\n')
@@ -35,7 +35,7 @@ describe('the page as a light node', function () {
   async function runBoth(env: NodeJS.ProcessEnv = {}): Promise<void> {
     const [alpha, beta] = [await freePort(), await freePort()].map((port) => `/ip4/127.0.0.1/tcp/${port}/ws`)
     await mesh.run('alpha', { KAIROS_NETWORK_LISTEN: alpha, KAIROS_NETWORK_BOOTSTRAP: beta })
-    await mesh.run('beta', { KAIROS_NETWORK_LISTEN: beta, KAIROS_NETWORK_BOOTSTRAP: alpha, ...env })
+    await mesh.runApart('beta', { KAIROS_NETWORK_LISTEN: beta, KAIROS_NETWORK_BOOTSTRAP: alpha, ...env }, INSTALLED)
   }
 
   /** The newest epoch that the browser has verified. */

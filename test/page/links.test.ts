@@ -5,7 +5,7 @@ import { chacha20poly1305 } from '@noble/ciphers/chacha.js'
 import { chunkNonce } from '../../node/files/folders/format/age-stream.ts'
 import { askHttps, selfMadeHttps } from '../helpers/network/https.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 const FILM = randomBytes(21_000_000)
 const HOSTILE = '<img src=x onerror=alert(1)>\u202Efdp.html'
@@ -28,7 +28,7 @@ describe('a link to one file, in a browser', () => {
     stage = await Stage.open()
     site = await selfMadeHttps(stage.path('tls'))
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one', site.env)
+    await serve(stage, 'one', site.env)
     await eventually('the cell answers', async () => (await stage.kairos('one', ['pin', 'ls'])).code === 0)
     await mkdir(stage.path('photos'))
     const files = { 'film.mp4': FILM, [HOSTILE]: '<script>document.title = "ran"</script>', 'empty.txt': '' }

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { tinyLlama } from '../helpers/compute/model-files.ts'
 import { installFakeLlama } from '../helpers/compute/model-servers.ts'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { INSTALLED, Looking } from './browser.ts'
 
 describe('the models on the page', () => {
   let stage: Stage
@@ -11,7 +11,10 @@ describe('the models on the page', () => {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.runApart('one', [], { env: { KAIROS_MODELS_LLAMA_PATH: await installFakeLlama(stage.path('llama')) } })
+    await stage.runApart('one', [], {
+      bin: INSTALLED,
+      env: { KAIROS_MODELS_LLAMA_PATH: await installFakeLlama(stage.path('llama')) },
+    })
     await writeFile(stage.path('tiny.gguf'), tinyLlama())
     await stage.did('one', ['model', 'add', stage.path('tiny.gguf')])
     looking = await Looking.at((await stage.did('one', ['ui', '--no-open'])).trim())

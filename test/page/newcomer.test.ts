@@ -5,7 +5,7 @@ import { readTar } from '../../node/files/content/tar/read.ts'
 import { firstLoadBytes, MAX_FIRST_LOAD_BYTES } from '../helpers/api/first-load.ts'
 import { writeTree } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 const ODD = '50% of #1 <b>?.txt'
 
@@ -18,7 +18,7 @@ describe('the page of a new mesh (short)', function () {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one')
+    await serve(stage, 'one')
     await writeTree(stage.path(), {
       'Notes/list.txt': 'milk',
       'Notes/list.conflict-laptop-1a2b3c4d.txt': 'butter',

@@ -1,5 +1,5 @@
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 describe('the page without its node', function () {
   // Each looks at what the one before has left.
@@ -11,7 +11,7 @@ describe('the page without its node', function () {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one')
+    await serve(stage, 'one')
     await stage.did('one', ['glyph', 'add', 'bootstrap/glyphs'])
     looking = await Looking.at((await stage.did('one', ['ui', '--no-open'])).trim())
     port = new URL(looking.page.url()).port
@@ -66,7 +66,7 @@ describe('the page without its node', function () {
     await page.reload()
     await sees(/^The node does not answer/)
     await page.evaluate(`document.querySelector('meta[name=build]').content = 'an older one'`)
-    await stage.run('one', { KAIROS_API_PORT: port })
+    await serve(stage, 'one', { KAIROS_API_PORT: port })
     await page.getByRole('link', { name: 'notes.txt', exact: true }).waitFor()
     await isGone(/^Waiting to be sent/)
     await press('Open it')

@@ -1,7 +1,7 @@
 import { assert } from 'chai'
 import { writeTree } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 const ODD = '50% of #1 <b>?.txt'
 
@@ -17,7 +17,7 @@ describe('the palace', function () {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one')
+    await serve(stage, 'one')
     await writeTree(stage.path(), {
       'handbook/readme.md': 'Read this first.',
       [`handbook/deep/${ODD}`]: 'A zebra restores the backup.',

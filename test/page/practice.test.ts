@@ -1,7 +1,7 @@
 import { assert } from 'chai'
 import { writeFile } from 'node:fs/promises'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 import { EmulatedStrap } from './strap.ts'
 
 /** Where text is taken for markup, this would be seen. */
@@ -36,7 +36,7 @@ describe('the page: practice', function () {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one')
+    await serve(stage, 'one')
     looking = await Looking.at((await stage.did('one', ['ui', '--no-open'])).trim())
     // Minutes of breathing pass in a moment.
     await looking.page.clock.install()

@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { ask } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { INSTALLED, Looking } from './browser.ts'
 
 describe('the programs on the page', () => {
   let stage: Stage
@@ -11,7 +11,7 @@ describe('the programs on the page', () => {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.runApart('one')
+    await stage.runApart('one', [], { bin: INSTALLED })
     const file = stage.path('note.js')
     await writeFile(file, 'export default { note(text, me) { me.log("noted"); me.state.last = text } }')
     await stage.did('one', ['agent', 'start', 'notes', file])

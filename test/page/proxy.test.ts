@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { startNginx } from '../helpers/servers/nginx.ts'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 describe('the page behind nginx, under a path prefix', () => {
   let stage, nginx, looking
@@ -15,7 +15,7 @@ describe('the page behind nginx, under a path prefix', () => {
   it('signs in, follows events, takes a file, and opens without its node', async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one')
+    await serve(stage, 'one')
     const read = async (name) => (await readFile(stage.path('one', name), 'utf8')).trim()
     nginx = await startNginx(stage.path('nginx'), await read('api'))
     const url = await stage.did('one', ['--api', nginx.url, '--token', await read('api.token'), 'ui', '--no-open'])

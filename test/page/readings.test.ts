@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { Stage } from '../helpers/processes.ts'
 import { importInto, readingsIn, series } from '../helpers/sensing/imported-readings.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 const HOUR = 3_600_000
 
@@ -17,7 +17,7 @@ describe('kept readings on the page', () => {
   before(async () => {
     stage = await Stage.open()
     await stage.did('north', ['init', '--name', 'north', '--profile', 'test'])
-    await stage.run('north')
+    await serve(stage, 'north')
     const ticket = await stage.did('north', ['invite', '--role', 'light', '--allow', 'all', '-q'])
     await stage.did('south', ['join', ticket.trim(), '--name', 'south', '--profile', 'test'])
     await stage.run('south')

@@ -4,7 +4,7 @@ import { BYTES_TYPE } from '../../node/base/http/route.ts'
 import type { NodeHere } from '../helpers/here.ts'
 import { manyPeers, OVERVIEW, overviewAt } from '../helpers/network/many-peers.ts'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 /** Where text is taken for markup, this would be seen. */
 const MARKUP = '<img src=x onerror="document.title=1">'
@@ -27,7 +27,7 @@ describe('the page, on a mesh of two nodes', function () {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
     for (const [key, value] of SIGNAL) await stage.did('one', ['config', 'set', key, value])
-    await stage.run('one')
+    await serve(stage, 'one')
     const ticket = await stage.did('one', ['invite', '--role', 'full', '-q'])
     await stage.did('two', ['join', ticket.trim(), '--name', 'two', '--listen', '/ip4/127.0.0.1/tcp/0'], {
       env: { KAIROS_API_PORT: '0' },
@@ -292,7 +292,7 @@ describe('the page, on a mesh of two nodes', function () {
     await looking.inspect('mesh-without-two')
     await stage.did('one', ['stop'])
     await sees(/^The node does not answer/)
-    await stage.run('one', { KAIROS_API_PORT: new URL(looking.page.url()).port })
+    await serve(stage, 'one', { KAIROS_API_PORT: new URL(looking.page.url()).port })
     await looking.page.getByText(/^The node does not answer/).waitFor({ state: 'hidden' })
   })
 })

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { INSTALLED, Looking } from './browser.ts'
 
 describe('what leaves the cell, on the page', () => {
   let stage: Stage
@@ -10,7 +10,7 @@ describe('what leaves the cell, on the page', () => {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.runApart('one')
+    await stage.runApart('one', [], { bin: INSTALLED })
     for (const [name, ...flags] of [['survey', '--share', 'mesh'], ['site', '--public'], ['diary']]) {
       await writeFile(stage.path(name), name)
       await stage.did('one', ['add', stage.path(name), '--name', name, ...flags])

@@ -38,7 +38,7 @@ describe('keys and registers on the page', () => {
     await page.locator('.changes').getByText('app/mode').waitFor()
     await page.getByText('2 concurrent values').waitFor()
     await looking.inspect('data')
-    await page.locator('register-list .line', { hasText: 'south' }).getByRole('button').click()
+    await looking.confirm(page.locator('register-list .line', { hasText: 'south' }).getByRole('button'))
     await page.getByText('2 concurrent values').waitFor({ state: 'detached' })
     expect(await did('alpha', 'reg', 'get', 'crew/plan')).to.equal('south\n')
   })

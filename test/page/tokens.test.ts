@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { INSTALLED, Looking } from './browser.ts'
 
 describe('the tokens on the page', () => {
   let stage: Stage
@@ -9,7 +9,7 @@ describe('the tokens on the page', () => {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.runApart('one')
+    await stage.runApart('one', [], { bin: INSTALLED })
     looking = await Looking.at((await stage.did('one', ['ui', '--no-open'])).trim())
   })
   after(async () => {

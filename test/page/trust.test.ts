@@ -2,7 +2,7 @@ import { expect } from 'chai'
 import type { VerifiedEpoch } from '../../node/app/page/browser/verified.ts'
 import type { NodeTrust } from '../../node/mesh/chain/proofs/routes.ts'
 import { document, eventually, Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 const DAY_MS = 86_400_000
 /** The page stores what it has verified when it is hidden. */
@@ -22,7 +22,7 @@ describe('the trust of a page that is opened again after months', () => {
     stage = await Stage.open()
     const trust = (height = 1) => document<NodeTrust>(stage.path('one'), `epochs/trust?height=${height}`)
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one', { KAIROS_MESH_KEEP_EPOCHS: '16' })
+    await serve(stage, 'one', { KAIROS_MESH_KEEP_EPOCHS: '16' })
     await stage.did('one', ['validator', 'move', 'policy', 'trustingMs=365d', 'epochMs=100ms', 'idleEpochMs=100ms'])
     const passes = (height: number) => eventually('later epochs', async () => (await trust())!.head.height > height)
     await passes((await trust())!.head.height + 4)

@@ -2,7 +2,7 @@ import { assert } from 'chai'
 import { readFile, writeFile } from 'node:fs/promises'
 import { Stage } from '../helpers/processes.ts'
 import { installFakeEspeak, installFakeRuntime, writeFakeVoice } from '../helpers/sensing/voice.ts'
-import { Looking } from './browser.ts'
+import { INSTALLED, Looking } from './browser.ts'
 
 /** Notes when sound begins at the output, and when the pacer shows another word. */
 const EARS = `
@@ -58,7 +58,7 @@ describe('the page: a voice and reminders', function () {
   before(async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.runApart('one', [], { env: { PATH: await installFakeEspeak(stage.path('bin')) } })
+    await stage.runApart('one', [], { bin: INSTALLED, env: { PATH: await installFakeEspeak(stage.path('bin')) } })
     await writeFile(stage.path('quick.md'), '---\nname: Quick one\nbreath: 1.5-1.5\n---\n\nSit **down**. Begin.\n')
     await stage.did('one', ['glyph', 'add', 'bootstrap/glyphs/box.md', stage.path('quick.md')])
     looking = await Looking.at((await stage.did('one', ['ui', '--no-open'])).trim())

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import type { NodeHere } from '../helpers/here.ts'
 import { Stage } from '../helpers/processes.ts'
-import { Looking } from './browser.ts'
+import { Looking, serve } from './browser.ts'
 
 describe('the page while one of three voters is away', () => {
   const env = { KAIROS_API_PORT: '0', KAIROS_WATCH_FOR_S: '1', KAIROS_WATCH_STEP_S: '1' }
@@ -16,7 +16,7 @@ describe('the page while one of three voters is away', () => {
   it('advises to start it, and ends its warnings when it is back', async () => {
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.run('one', env)
+    await serve(stage, 'one', env)
     for (const name of ['two', 'three']) {
       const ticket = (await stage.did('one', ['invite', '--role', 'full', '-q'])).trim()
       await stage.did(name, ['join', ticket, '--name', name, '--listen', '/ip4/127.0.0.1/tcp/0'], { env })

@@ -190,6 +190,10 @@ const site = z
       .array(z.tuple([meshTime, z.number().nullable()]))
       .exactOptional()
       .describe('On request: the frequency in each of the last 128 slots, oldest first'),
+    levels: z
+      .array(z.tuple([meshTime, z.number()]))
+      .exactOptional()
+      .describe('With `trace`: the mean of a level in each of those slots that has readings'),
     chain: standing.exactOptional().describe('Present while the signal feeds the chain at this site'),
   })
   .meta({ id: 'SignalSite' })
@@ -270,7 +274,7 @@ export const showSignal = defineRoute({
   params: z.strictObject({
     name,
     reference: text('The site that lags are measured against; by default this node'),
-    trace: flag('Add the recent frequencies of each site'),
+    trace: flag('Add the recent frequencies or levels of each site'),
   }),
   answers: { document: comparison },
 })

@@ -35,6 +35,7 @@ import {
   watchSignal,
   type SignalComparison,
   type SignalSettings,
+  type SignalSite,
 } from './routes.ts'
 import { shapeOf } from './settings.ts'
 import { PeerSites } from './sites.ts'
@@ -276,6 +277,13 @@ interface Parts {
   signals: Signals & SensorSignals
 }
 
+function traceOf(site: Site): Pick<SignalSite, 'trace' | 'levels'> {
+  const trace = traceFrequency(site)
+  if (site.omega !== null || site.hasOnlyPhases) return { trace }
+  const slots = [...site.slots.values()].toSorted((a, b) => a.number - b.number)
+  return { trace, levels: slots.map(({ number, value }) => [(number * site.slotUs) / 1000, value]) }
+}
+
 /** Adds what only the view of a single signal has. */
 function addDetails(
   comparison: SignalComparison,
@@ -285,10 +293,10 @@ function addDetails(
   const { name, sites } = comparison
   const [own, deepMaster] = [registry.own.get(name), reference.describeHour(name)]
   const quick = own instanceof NamedSignal && own.emissary
-  const traces = new Map(hasTrace ? signals.sitesOf(name).map((site) => [site.peerId, traceFrequency(site)]) : [])
+  const traces = new Map(hasTrace ? signals.sitesOf(name).map((site) => [site.peerId, traceOf(site)]) : [])
   return {
     ...comparison,
-    sites: sites.map((site) => (traces.has(site.peerId) ? { ...site, trace: traces.get(site.peerId)! } : site)),
+    sites: sites.map((site) => ({ ...site, ...traces.get(site.peerId) })),
     ...(quick && { quickEmissary: { value: own.isStalled ? null : quick.value, last: quick.last ?? null } }),
     ...(deepMaster && { deepMaster }),
   }

@@ -104,7 +104,7 @@ export const SUITES: Suite[] = [
     needsRoot: true,
     debian: FAULTS,
   },
-  { name: 'page', command: testTier('page'), parts: partsOf('page'), debian: 'chromium nginx-light' },
+  { name: 'page', command: testTier('page'), parts: partsOf('page'), debian: 'chromium firefox-esr nginx-light' },
   {
     name: 'interop',
     command: `${RUST} && npm run build:firmware -- --install && ${testTier('interop')}`,

@@ -18,6 +18,9 @@ interface ActionOptions<T> {
   done?: (answer: T) => string | undefined
 }
 
+/** Gives the text of a form's field. It is empty for a box that is not ticked, and for a field that is not there. */
+export type Field = (name: string) => string
+
 /** The actions that the frame shows, because the element that began them is no longer in sight. */
 const carried = new Set<Action>()
 
@@ -67,6 +70,16 @@ export class Action {
     >
       ${label}
     </button>`
+  }
+
+  /** A listener that runs the work when a form is sent. */
+  submit<T>(work: (field: Field, form: HTMLFormElement) => Promise<T>, options?: ActionOptions<T>) {
+    return (event: SubmitEvent): void => {
+      event.preventDefault()
+      const form = event.target as HTMLFormElement
+      const given = new FormData(form)
+      void this.run(() => work((name) => String(given.get(name) ?? ''), form), options)
+    }
   }
 
   /** Never rejects. Afterwards, all that the page shows is read again. @returns whether the work was done */

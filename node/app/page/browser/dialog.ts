@@ -69,14 +69,11 @@ export async function present(dialog: Dialog, closed?: () => void): Promise<void
 }
 
 /** Loads the module of a dialog when the dialog is first wanted, and opens it. */
-export async function showDialog(
-  load: () => Promise<{ default: new () => Dialog }>,
-  closed?: () => void,
-): Promise<void> {
+export async function showDialog(load: () => Promise<{ default: new () => Dialog }>): Promise<void> {
   const { default: Loaded } = await load().catch(() => {
     throw new ApiError('E_INTERNAL', t('This part of the page could not be loaded.'), t('Reload the page'))
   })
-  await present(new Loaded(), closed)
+  await present(new Loaded())
 }
 
 /** A radio button with a title and an explanation. */

@@ -19,6 +19,9 @@ export function decimal(value: number, digits: number): string {
   return value.toLocaleString(locale, { minimumFractionDigits: digits, maximumFractionDigits: digits })
 }
 
+/** A measured value, whose size is not known in advance. */
+export const measure = (value: number): string => value.toLocaleString(locale, { maximumSignificantDigits: 6 })
+
 export const count = (value: number): string => whole.format(value)
 /** Shortens a CID, but keeps enough to tell it from others at a glance. */
 export const shortCid = (cid: string): string => `${cid.slice(0, 8)}…${cid.slice(-6)}`
@@ -28,8 +31,7 @@ export const date = (when: string | number): string => day.format(new Date(when)
 export const plural = (number: number, one: string, many = `${one}s`): string =>
   `${count(number)} ${number === 1 ? one : many}`
 
-export const rhythm = (hertz: number): string =>
-  rhythmText(hertz, (phrase, value) => t(phrase, value.toLocaleString(locale, { maximumSignificantDigits: 6 })))
+export const rhythm = (hertz: number): string => rhythmText(hertz, (phrase, value) => t(phrase, measure(value)))
 
 export function list(parts: readonly string[]): string {
   return parts.length < 2 ? (parts[0] ?? '') : t('{0} and {1}', parts.slice(0, -1).join(', '), parts.at(-1))

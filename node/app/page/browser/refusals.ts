@@ -22,12 +22,18 @@ export function inPageWords({ code, message, hint, details }: Refusal): { messag
     }
   if (code === 'E_MEMBER_ONLY_COPY')
     return { message, hint: t('It was not removed. Drain it while it runs, and wait until draining has ended.') }
+  if (code === 'E_KV_CHANGED' || code === 'E_REG_CHANGED')
+    return { message: t('The key has a value that was not shown here, so nothing was changed.') }
   if (details?.kind === 'unknown-parameter' || details?.kind === 'unknown-route')
     return { message: t('The page and its node are of different releases.'), hint: t('Reload the page') }
   if (details?.kind === 'invalid-parameter') {
     const { subject = '' } = details
     const rest = message.slice(subject.length).replace(/^:(?= (is|must|has) )/, '')
-    return { message: nameOf(subject.split('.')[0]!) + rest.replace(/\b[a-z]+[A-Z]\w+/g, nameOf) }
+    return {
+      message:
+        nameOf(subject.split('.').findLast(labelOf) ?? subject.split('.')[0]!) +
+        rest.replace(/\b[a-z]+[A-Z]\w+/g, nameOf),
+    }
   }
   return { message: message.replace(FLAG, (all, flag?: string) => (flag ? nameOf(flag) : all)), hint: adviceOf(hint) }
 }

@@ -1,6 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { Action } from '../action.ts'
-import { problem } from '../room.ts'
 import { save } from '../save.ts'
 import { t } from '../words.ts'
 import { PageElement } from '../element.ts'
@@ -17,13 +16,8 @@ class LightFetch extends PageElement {
 
   override render(): TemplateResult | typeof nothing {
     if (!light.state?.name) return nothing
-    return html`<button
-        ?disabled=${this.#doing.isBusy}
-        @click=${() => this.#doing.run(() => saveFile(this.path, this.name))}
-      >
-        ${this.#doing.isBusy ? t('Fetching…') : t('Download through this browser')}
-      </button>
-      ${problem(this.#doing.error)}`
+    const download = () => saveFile(this.path, this.name)
+    return html`${this.#doing.button(t('Download through this browser'), download)} ${this.#doing.result}`
   }
 }
 

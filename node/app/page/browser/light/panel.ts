@@ -61,20 +61,7 @@ class LightPanel extends PageElement {
     return html`<p>
         ${t('This browser can join as a light node. It then receives reports directly, and stays in the mesh when this node stops.')}
       </p>
-      ${wrong(why)}
-      ${
-        this.canChange
-          ? html`<button ?disabled=${this.#doing.isBusy} @click=${() => this.#doing.run(join)}>
-              ${this.#doing.isBusy ? t('Joining…') : t('Join with this browser')}
-            </button>`
-          : nothing
-      }`
-  }
-
-  #fetch(event: SubmitEvent): void {
-    event.preventDefault()
-    const path = String(new FormData(event.target as HTMLFormElement).get('path'))
-    void this.#doing.run(() => saveFile(path))
+      ${wrong(why)} ${this.canChange ? this.#doing.button(t('Join with this browser'), join) : nothing}`
   }
 
   #inside({ name, connected, signals, epoch, problem: why }: LightState): TemplateResult {
@@ -88,9 +75,9 @@ class LightPanel extends PageElement {
       <p class="quiet">
         ${connected.length === 0 ? t('It is looking for other nodes.') : t('Connected: {0}.', list(connected))}
       </p>
-      <form class="line" @submit=${this.#fetch}>
+      <form class="line" @submit=${this.#doing.submit((field) => saveFile(field('path')))}>
         <input name="path" aria-label=${t('CID of a file')} placeholder=${t('CID of a file')} required />
-        <button ?disabled=${this.#doing.isBusy}>${this.#doing.isBusy ? t('Fetching…') : t('Fetch')}</button>
+        <button>${t('Fetch')}</button>
       </form>
       ${this.#doing.button(t('Leave the mesh'), () => light.ask({ do: 'leave' }), { ask: { loss: t('This browser forgets its key, and stops being a node. To be one again, it must join anew.'), verb: t('Leave the mesh') } })}`
   }

@@ -1,7 +1,8 @@
 import { html, nothing, type PropertyDeclarations, type TemplateResult } from 'lit'
 import type { PushAnswer, PushRequest } from '../../../../ops/channels/index.ts'
-import { ApiError, refusalOf } from '../api.ts'
-import { problem, withCommands } from '../room.ts'
+import { Action } from '../action.ts'
+import { ApiError } from '../api.ts'
+import { withCommands } from '../room.ts'
 import { t } from '../words.ts'
 import { ownSubscription, plain, remember, renew } from './subscription.ts'
 import { PageElement } from '../element.ts'
@@ -15,11 +16,11 @@ class PushSwitch extends PageElement {
   /** Takes a request to a node that sends notifications. */
   declare call: (request: PushRequest) => Promise<PushAnswer>
   #answer: PushAnswer | undefined
-  #error: ApiError | undefined
-  #isBusy = false
+  #hasLooked = false
+  readonly #doing = new Action(this)
 
   override firstUpdated(): void {
-    if (isSupported()) void this.#run(() => this.#look())
+    if (isSupported()) void this.#doing.run(() => this.#look().finally(() => (this.#hasLooked = true)))
   }
 
   override render(): TemplateResult {
@@ -30,13 +31,11 @@ class PushSwitch extends PageElement {
           ${t('This browser offers notifications only to a page that was loaded over HTTPS. On an iPhone, first add the page to the home screen.')}
         </p>`
     const { channel = null, getsAlerts = false } = this.#answer ?? {}
-    const toggle = (): Promise<void> => this.#run(() => (channel === null ? this.#turnOn() : this.#turnOff()))
-    return html`<header class="head">
-        ${heading}
-        <button type="button" ?disabled=${this.#isBusy} @click=${toggle}>
-          ${channel === null ? t('Turn notifications on') : t('Turn notifications off')}
-        </button>
-      </header>
+    const toggle =
+      channel === null
+        ? this.#doing.button(t('Turn notifications on'), () => this.#turnOn())
+        : this.#doing.button(t('Turn notifications off'), () => this.#turnOff())
+    return html`<header class="head">${heading} ${this.#hasLooked ? toggle : nothing}</header>
       <p class="quiet" role="status">
         ${
           channel === null
@@ -47,7 +46,7 @@ class PushSwitch extends PageElement {
         }
         ${channel === null ? nothing : getsAlerts ? t('So do alerts.') : t('This device may not read alerts.')}
       </p>
-      ${problem(this.#error)}`
+      ${this.#doing.result}`
   }
 
   async #look(): Promise<void> {
@@ -93,15 +92,6 @@ class PushSwitch extends PageElement {
     await own?.unsubscribe()
     this.#answer = undefined
     if (subscription !== undefined) await this.call({ step: 'unsubscribe', subscription })
-  }
-
-  async #run(work: () => Promise<void>): Promise<void> {
-    this.#isBusy = true
-    this.#error = undefined
-    this.requestUpdate()
-    await work().catch((error: unknown) => (this.#error = refusalOf(error)))
-    this.#isBusy = false
-    this.requestUpdate()
   }
 }
 

@@ -54,4 +54,12 @@ export const deChain = {
     'Epoche {0} des Mesh {1}, {2}. Unterschrieben von {3} der Stimmen.',
   'Not before': 'Frühestens',
   'the proof is of another epoch': 'der Beweis gehört zu einer anderen Epoche',
+  'Your operator votes on the page of {0}.': 'Dieser Betreiber stimmt auf der Seite von {0} ab.',
+  'A vote that decides the motion cannot be taken back.':
+    'Eine Stimme, die den Antrag entscheidet, lässt sich nicht zurücknehmen.',
+  'The vote is counted.': 'Die Stimme ist gezählt.',
+  'The motion has passed.': 'Der Antrag ist angenommen.',
+  'The motion has failed.': 'Der Antrag ist abgelehnt.',
+  'The motion ends, and the votes on it are lost.': 'Der Antrag endet, und die Stimmen dazu verfallen.',
+  'The motion is withdrawn.': 'Der Antrag ist zurückgezogen.',
 } as const

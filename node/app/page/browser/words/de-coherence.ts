@@ -70,7 +70,6 @@ export const deCoherence = {
   'An MQTT broker': 'Ein MQTT-Broker',
   'to which the node subscribes': 'den der Knoten abonniert',
   'Broker and topic': 'Broker und Topic',
-  '`kairos signal add --help` shows further settings.': '`kairos signal add --help` zeigt weitere Einstellungen.',
   'Add the signal': 'Das Signal hinzufügen',
   'The signal {0} is added, and waits for its first readings.':
     'Das Signal {0} ist angelegt und wartet auf seine ersten Messwerte.',
@@ -83,4 +82,16 @@ export const deCoherence = {
   'Nothing was recorded in this range.': 'In diesem Zeitraum wurde nichts aufgezeichnet.',
   'T_sync is 1 for a signal that keeps its rhythm, and near 0 for noise. Shading shows when it was in step. {0} Drag across the chart to zoom in.':
     'T_sync ist 1 für ein Signal, das seinen Rhythmus hält, und nahe 0 für Rauschen. Die Schattierung zeigt, wann es im Gleichtakt war. {0} Ziehen im Diagramm vergrößert.',
+  Amplitude: 'Amplitude',
+  'Recent values': 'Letzte Werte',
+  'Remove the signal': 'Das Signal entfernen',
+  'The signal {0} is removed from this node.': 'Das Signal {0} ist von diesem Knoten entfernt.',
+  'This node stops measuring {0}, and the secret of its sender ends. Kept readings stay until they expire.':
+    'Dieser Knoten misst {0} nicht mehr, und das Geheimnis des Senders erlischt. Aufbewahrte Messwerte bleiben, bis sie ablaufen.',
+  'All operators then see how well this site keeps step, and sign that in each epoch. It replaces the clock as the source of this node’s T_sync.':
+    'Alle Betreiber sehen dann, wie gut dieser Standort den Takt hält, und signieren das in jeder Epoche. Der Rhythmus ersetzt die Uhr als Quelle für T_sync dieses Knotens.',
+  'How long the cell keeps the readings': 'Wie lange die Zelle die Messwerte aufbewahrt',
+  'not at all': 'gar nicht',
+  'The cell takes no readings yet, so they wait on this node.':
+    'Die Zelle nimmt noch keine Messwerte an, daher warten sie auf diesem Knoten.',
 } as const

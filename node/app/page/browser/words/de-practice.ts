@@ -38,4 +38,16 @@ export const dePractice = {
   'Remove reminder': 'Erinnerung entfernen',
   'The session {0} has no other copy, and will be lost.':
     'Von der Sitzung {0} gibt es keine weitere Kopie, sie geht verloren.',
+  'Write a glyph': 'Glyphe schreiben',
+  'Change this glyph': 'Diese Glyphe ändern',
+  Symbol: 'Symbol',
+  'Seconds in, held, out and at rest': 'Sekunden ein, gehalten, aus und in Ruhe',
+  Harmony: 'Harmonie',
+  calm: 'Ruhe',
+  'Tone in Hz': 'Ton in Hz',
+  'Guidance, in Markdown': 'Anleitung, in Markdown',
+  'This node signs the glyph, and every member of the mesh can read it.':
+    'Dieser Knoten signiert die Glyphe, und jedes Mitglied des Mesh kann sie lesen.',
+  'A breath has two to four numbers, such as 5-5 or 4-7-8.':
+    'Ein Atemzug hat zwei bis vier Zahlen, etwa 5-5 oder 4-7-8.',
 }

@@ -28,4 +28,20 @@ export const deState = {
   '{0} concurrent values': '{0} gleichzeitige Werte',
   'Resolved together with {0}': 'Wird zusammen mit {0} aufgelöst',
   'Keep this value': 'Diesen Wert behalten',
+  'Add a key': 'Schlüssel hinzufügen',
+  'Add a register': 'Register hinzufügen',
+  'Change…': 'Ändern …',
+  'Change {0}': '{0} ändern',
+  'The value of {0} is lost for every program that reads it.':
+    'Der Wert von {0} geht für jedes Programm verloren, das ihn liest.',
+  'The other values of {0} are lost.': 'Die anderen Werte von {0} gehen verloren.',
+  'The key has a value that was not shown here, so nothing was changed.':
+    'Der Schlüssel hat einen Wert, der hier nicht gezeigt wurde, daher wurde nichts geändert.',
+  'Name of the space': 'Name des Bereichs',
+  'Create a space': 'Bereich anlegen',
+  'Registers belong to a space, and this node has none yet.':
+    'Register gehören zu einem Bereich, und dieser Knoten hat noch keinen.',
+  'What you have typed is not saved.': 'Die Eingaben sind nicht gespeichert.',
+  Discard: 'Verwerfen',
+  'Discard…': 'Verwerfen …',
 } as const

@@ -12,7 +12,8 @@ import { get, list, post } from '../../api.ts'
 import { clock, count, date, shortCid } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
+import { readSelf } from '../../rights.ts'
+import { missing, Room, sentence, withCommands } from '../../room.ts'
 import { tableOf } from '../../table.ts'
 import type { CheckedFile } from '../../verified.ts'
 import { hrefOf, placeAt } from '../content/places.ts'
@@ -25,6 +26,10 @@ type Motion = DocumentOf<typeof listMotions>['motions'][number]
 const PAGE = 20
 const MOST = 1000
 const DAY_MS = 86_400_000
+const DECIDED: Partial<Record<Motion['state'], string>> = {
+  carried: t('The motion has passed.'),
+  defeated: t('The motion has failed.'),
+}
 
 /** Shows the chain: its operators, their motions, and each epoch with its proof. */
 export default class ChainRoom extends Room {
@@ -46,6 +51,7 @@ export default class ChainRoom extends Room {
     restMs: 2000,
     everyMs: 30_000,
   })
+  readonly #self = readSelf(this)
   readonly #voting = new Action(this)
   readonly #checking = new Action(this)
 
@@ -63,7 +69,7 @@ export default class ChainRoom extends Room {
         <h2>${t('Motions')}</h2>
         ${motions === undefined ? missing(this.#motions.error) : motions.map((motion) => this.#motion(motion))}
         ${motions?.length === 0 ? html`<p class="quiet">${t('There are no open motions.')}</p>` : nothing}
-        ${problem(this.#voting.error)}
+        ${this.#voting.result}
       </section>
       ${resolutionsOf(validators)}
       <section>
@@ -95,64 +101,53 @@ export default class ChainRoom extends Room {
       this.#limit = Math.min(MOST, this.#limit * 3)
       this.#epochs.refresh()
     }
-    return html`<div class="scrolls" tabindex="0">
-        <table>
-          <thead>
-            <tr>
-              <th>${t('Epoch')}</th>
-              <th>${t('Not before')}</th>
-              <th class=${hasValues ? 'wide' : ''}>${t('Proposed by')}</th>
-              ${hasValues ? html`<th>${titleOf(source)}</th>` : nothing}
-            </tr>
-          </thead>
-          <tbody>
-            ${epochs.map(
-              ({ height, time, proposerName }, at) =>
-                html`<tr>
-                  <th scope="row"><button class="link" @click=${() => openEpoch(height)}>${count(height)}</button></th>
-                  <td>${Date.now() - Date.parse(time) < DAY_MS ? clock(Date.parse(time)) : date(time)}</td>
-                  <td class=${hasValues ? 'wide' : ''}>${proposerName}</td>
-                  ${hasValues ? html`<td>${values[at]}</td>` : nothing}
-                </tr>`,
-            )}
-          </tbody>
-        </table>
-      </div>
-      ${epochs.length < this.#limit || this.#limit === MOST ? nothing : html`<p><button @click=${more}>${t('Show more')}</button></p>`}
-      ${epochs.length < MOST ? nothing : html`<p class="quiet">${withCommands(t('Only the newest {0} epochs are shown. `kairos epoch ls --from HEIGHT` lists older ones.', count(MOST)))}</p>`}`
+    const rows = epochs.map(({ height, time, proposerName }, at) => [
+      html`<button class="link" @click=${() => openEpoch(height)}>${count(height)}</button>`,
+      Date.now() - Date.parse(time) < DAY_MS ? clock(Date.parse(time)) : date(time),
+      proposerName,
+      ...(hasValues ? [values[at]] : []),
+    ])
+    const titles = [t('Epoch'), t('Not before'), t('Proposed by'), ...(hasValues ? [titleOf(source)] : [])]
+    return html`${tableOf(titles, rows, hasValues ? [t('Proposed by')] : [])}
+    ${epochs.length < this.#limit || this.#limit === MOST ? nothing : html`<p><button @click=${more}>${t('Show more')}</button></p>`}
+    ${epochs.length < MOST ? nothing : html`<p class="quiet">${withCommands(t('Only the newest {0} epochs are shown. `kairos epoch ls --from HEIGHT` lists older ones.', count(MOST)))}</p>`}`
   }
 
-  #motion({
-    id,
-    text,
-    by,
-    yes,
-    no,
-    state,
-    holdsFrom,
-    expires,
-    deadline,
-    awaited,
-    isAwaitedHere,
-    isOwn,
-  }: Motion): TemplateResult {
-    const button = (label: string, act: () => Promise<unknown>): TemplateResult =>
-      html`<button ?disabled=${this.#voting.isBusy} @click=${() => this.#voting.run(act)}>${label}</button>`
-    const vote = (yes: boolean) => () => post<typeof voteOnMotion>('/api/v1/motions/vote', { motion: id, yes })
-    const withdraw = () => post<typeof withdrawMotion>('/api/v1/motions/withdraw', { motion: id })
+  #motion(motion: Motion): TemplateResult {
+    const { text, by, yes, no, state, holdsFrom, expires, deadline, awaited } = motion
     const open = deadline === null ? t('Open until epoch {0}', expires) : t('Open until {0}', date(deadline))
     const end = state === 'carried' ? t('Passed, takes effect at epoch {0}', holdsFrom) : open
-    const buttons = [
-      ...(isAwaitedHere ? [button(t('Vote for it'), vote(true)), button(t('Vote against it'), vote(false))] : []),
-      ...(isOwn && state === 'open' ? [button(t('Withdraw it'), withdraw)] : []),
-    ]
     return html`<div class="motion">
       <p><b>${sentence(text)}</b> <span class="quiet">${t('Proposed by {0}.', by)}</span></p>
       <p>
         ${t('{0} for it, {1} against it. {2}.', percent(yes), percent(no), end)}
         ${awaited.length === 0 ? nothing : t('It waits for the vote of {0}.', awaited.join(', '))}
       </p>
-      ${this.canChange && buttons.length > 0 ? html`<div class="line">${buttons}</div>` : nothing}
+      ${this.canChange && state === 'open' ? this.#ballot(motion) : nothing}
+    </div>`
+  }
+
+  /** Only a validator can vote, so the page of any other node of the operator says where to do it. */
+  #ballot({ id: motion, text, isAwaitedHere, isOwn }: Motion): TemplateResult | typeof nothing {
+    const self = this.#self.value
+    const own = this.#validators.value?.operators.find(({ cell }) => cell === self?.cell)
+    const voters = own?.members.filter(({ isValidator }) => isValidator) ?? []
+    if (voters.length === 0 || !(isAwaitedHere || isOwn)) return nothing
+    if (!voters.some(({ peerId }) => peerId === self?.peerId))
+      return html`<p class="quiet">
+        ${t('Your operator votes on the page of {0}.', voters.map(({ name }) => name).join(', '))}
+      </p>`
+    const vote = (verb: string, yes: boolean) =>
+      this.#voting.button(verb, () => post<typeof voteOnMotion>('/api/v1/motions/vote', { motion, yes }), {
+        ask: { loss: `${sentence(text)} ${t('A vote that decides the motion cannot be taken back.')}`, verb },
+        done: ({ state }) => `${t('The vote is counted.')} ${DECIDED[state] ?? ''}`,
+        class: '',
+      })
+    const withdraw = () => post<typeof withdrawMotion>('/api/v1/motions/withdraw', { motion })
+    const ask = { loss: t('The motion ends, and the votes on it are lost.'), verb: t('Withdraw it') }
+    return html`<div class="line">
+      ${isAwaitedHere ? [vote(t('Vote for it'), true), vote(t('Vote against it'), false)] : nothing}
+      ${isOwn ? this.#voting.button(ask.verb, withdraw, { ask, done: () => t('The motion is withdrawn.') }) : nothing}
     </div>`
   }
 
@@ -183,34 +178,12 @@ function resolutionsOf(validators: ValidatorsDocument | undefined): TemplateResu
 
 function operatorsOf({ operators, toleratedFaults }: ValidatorsDocument): TemplateResult {
   const total = operators.reduce((sum, { weight }) => sum + weight, 0)
-  return html`<div class="scrolls" tabindex="0">
-      <table>
-        <thead>
-          <tr>
-            <th>${t('Operator')}</th>
-            <th class="number">${t('Weight')}</th>
-            <th>${t('Validators')}</th>
-          </tr>
-        </thead>
-        <tbody>
-          ${operators.map(
-            ({ name, weight, members }) =>
-              html`<tr>
-                <th scope="row">${name}</th>
-                <td class="number">${percent(weight / total)}</td>
-                <td>
-                  ${
-                    members
-                      .filter(({ isValidator }) => isValidator)
-                      .map(({ name }) => name)
-                      .join(', ') || t('none')
-                  }
-                </td>
-              </tr>`,
-          )}
-        </tbody>
-      </table>
-    </div>
+  const rows = operators.map(({ name, weight, members }) => [
+    name,
+    percent(weight / total),
+    members.flatMap((member) => (member.isValidator ? member.name : [])).join(', ') || t('none'),
+  ])
+  return html`${tableOf([t('Operator'), t('Weight'), t('Validators')], rows)}
     <p class="quiet">
       ${toleratedFaults === 0 ? t('With fewer than four operators, the chain relies on each of them.') : t('The chain tolerates faults in {0} of them.', toleratedFaults)}
     </p>`

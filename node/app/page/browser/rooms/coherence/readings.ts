@@ -10,7 +10,7 @@ import { bytes, get } from '../../api.ts'
 import { count } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { ended, problem, problemOfPart } from '../../room.ts'
+import { ended, problemOfPart } from '../../room.ts'
 import { save } from '../../save.ts'
 import { t } from '../../words.ts'
 import { PageElement } from '../../element.ts'
@@ -86,12 +86,10 @@ class ReadingsSection extends PageElement {
           ${this.#seriesChoice()}
           <button @click=${() => this.#zoom(chart, 1 / ZOOM)}>${t('Zoom in')}</button>
           <button @click=${() => this.#zoom(chart, ZOOM)}>${t('Zoom out')}</button>
-          <button ?disabled=${readings === 0 || this.#saving.isBusy} @click=${() => this.#save(chart)}>
-            ${readings > MAX_SAVED ? t('Download the means') : t('Download the readings')}
-          </button>
+          ${readings === 0 ? nothing : this.#saving.button(readings > MAX_SAVED ? t('Download the means') : t('Download the readings'), () => this.#save(chart))}
         </div>
       </header>
-      ${problemOfPart(this.#shown.error)} ${problem(this.#saving.error)} ${this.#choices()}
+      ${problemOfPart(this.#shown.error)} ${this.#saving.result} ${this.#choices()}
       <div class="chart">
         <readings-plot .chart=${chart} @range=${({ detail }: CustomEvent<Range>) => this.#show(detail)}></readings-plot>
       </div>
@@ -128,7 +126,7 @@ class ReadingsSection extends PageElement {
     this.#shown.refresh()
   }
 
-  #save(chart: ReadingsChart): void {
+  async #save(chart: ReadingsChart): Promise<void> {
     const { name, fromMs, toMs, stepMs } = chart
     const span = this.#view === Infinity ? {} : { from: fromMs, to: toMs }
     // The page already shows which sites are away.
@@ -139,13 +137,11 @@ class ReadingsSection extends PageElement {
       partial,
       stepS: countOf(chart) > MAX_SAVED ? stepMs / 1000 : undefined,
     }
-    void this.#saving.run(async () => {
-      const file = await bytes<typeof exportReadings>(`/api/v1/readings/${name}/export`, params as never)
-      save(
-        `${name}${partial ? '-incomplete' : ''}.csv`,
-        new Blob([file as Uint8Array<ArrayBuffer>], { type: 'text/csv' }),
-      )
-    })
+    const file = await bytes<typeof exportReadings>(`/api/v1/readings/${name}/export`, params as never)
+    save(
+      `${name}${partial ? '-incomplete' : ''}.csv`,
+      new Blob([file as Uint8Array<ArrayBuffer>], { type: 'text/csv' }),
+    )
   }
 }
 

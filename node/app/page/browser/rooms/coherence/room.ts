@@ -1,21 +1,22 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { Forecast } from '../../../../../ops/forecast/routes.ts'
 import type { showPeerOverview } from '../../../../../mesh/network/routes.ts'
-import type { listSignals } from '../../../../../sensing/signals/routes.ts'
+import type { listSignals, removeSignal, SignalComparison } from '../../../../../sensing/signals/routes.ts'
 import type { showId, showStatus } from '../../../../../ops/status/routes.ts'
 import type { journalHistory } from '../../../../../records/journal/routes.ts'
-import { get, list, type ApiError } from '../../api.ts'
+import { get, list, post, type ApiError } from '../../api.ts'
 import { showDialog } from '../../dialog.ts'
 import { icon } from '../../icons.ts'
 import { save } from '../../save.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
+import { may, mayFor, readSelf } from '../../rights.ts'
 import { isExcluded, missing, problem, problemOfPart, Room } from '../../room.ts'
 import { followSync } from '../../sync.ts'
 import { coverageText, forecastOf } from './band.ts'
 import './chart.ts'
 import './forecast.ts'
-import './frequency.ts'
+import './signal-plot.ts'
 import type { CoherenceChart } from './chart.ts'
 import { csvOf, epochsIn, pastOf, type EpochMark, type Past, type Range } from './past.ts'
 import { meshView } from './now.ts'
@@ -33,6 +34,7 @@ const SPANS = [
 ] as const
 /** Only this many colours can be told apart. */
 const MAX_NODES = 6
+const WRITERS = ['signal.write', 'signal.push']
 
 interface Shown {
   range: Range
@@ -77,7 +79,8 @@ export default class CoherenceRoom extends Room {
     { kept: 'has rhythm', everyMs: 15_000 },
   )
   readonly #sync = followSync(this)
-  readonly #adding = new Action(this)
+  readonly #self = readSelf(this)
+  readonly #doing = new Action(this)
 
   async #load(signal: AbortSignal): Promise<Shown> {
     if (this.#nodes.length === 0) this.#nodes = [(await get<typeof showId>('/api/v1/id', {}, signal)).name]
@@ -104,19 +107,35 @@ export default class CoherenceRoom extends Room {
     const signals = this.#signals.value?.signals
     const hasRows = shown?.pasts.some(({ rows }) => rows.length > 0) === true
     const hasRhythm = hasRows || this.#hasRhythm.value === true || this.#hasRhythm.error !== undefined
-    const add = () => this.#adding.run(() => showDialog(() => import('./add-signal.ts')))
+    const add = () => showDialog(() => import('./add-signal.ts'))
+    const canAdd = this.canChange && may(this.#self.value, ...WRITERS)
     return html`<header class="head">
         <h1>${t('Coherence')}</h1>
         <div class="actions">
-          ${this.canChange && !isExcluded(this.#signals.error) ? html`<button class=${signals?.length === 0 && !hasRhythm ? 'main' : ''} @click=${add}>${t('Add a signal')}</button>` : nothing}
+          ${canAdd ? this.#doing.button(t('Add a signal'), add, { class: signals?.length === 0 && !hasRhythm ? 'main' : '' }) : nothing}
         </div>
       </header>
-      ${problem(this.#adding.error)}
       ${sync === undefined ? missing(this.#sync.error) : html`${problem(this.#sync.error)} ${meshView(sync)}`}
       ${hasRhythm ? this.#history(shown, hasRows, error) : this.#withoutRhythm()} ${problemOfPart(this.#signals.error)}
-      ${signals?.map(signalView)}
+      ${this.#doing.result} ${signals?.map((signal) => signalView(signal, this.#removal(signal)))}
       <readings-section></readings-section>
       <forecast-chart .isOptional=${!hasRhythm && !signals?.length}></forecast-chart>`
+  }
+
+  /** The signal `default` comes from the configuration, and that of another site is not this node's to remove. */
+  #removal({ name, input, oscillators }: SignalComparison): TemplateResult | typeof nothing {
+    const isOwn = name !== 'default' && (input !== null || oscillators?.isOwn === true)
+    if (!this.canChange || !isOwn || !WRITERS.some((action) => mayFor(this.#self.value, action, name))) return nothing
+    const remove = () => post<typeof removeSignal>(`/api/v1/signals/${name}` as never, {} as never, 'DELETE')
+    const loss = t(
+      'This node stops measuring {0}, and the secret of its sender ends. Kept readings stay until they expire.',
+      name,
+    )
+    return this.#doing.button(t('Remove…'), remove, {
+      ask: { loss, verb: t('Remove the signal') },
+      done: () => t('The signal {0} is removed from this node.', name),
+      class: 'link',
+    })
   }
 
   #history(shown: Shown | undefined, hasRows: boolean, error: ApiError | undefined): TemplateResult | typeof nothing {

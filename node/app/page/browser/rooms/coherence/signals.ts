@@ -2,7 +2,9 @@ import { html, nothing, type TemplateResult } from 'lit'
 import { keyed } from 'lit/directives/keyed.js'
 import type { SignalComparison, SignalSite } from '../../../../../sensing/signals/routes.ts'
 import { lagText } from '../../../../../sensing/signals/text.ts'
-import { decimal, rhythm } from '../../format.ts'
+import { decimal, measure, rhythm } from '../../format.ts'
+import { inPageWords } from '../../refusals.ts'
+import { sentence, withCommands } from '../../room.ts'
 import { tableOf } from '../../table.ts'
 import { locale, t } from '../../words.ts'
 
@@ -13,14 +15,15 @@ const STATES = {
   different: html`<span class="watch">${t('uses another rhythm or slot')}</span>`,
 }
 
-/** A signal of the mesh, with its sites and their lags. */
-export function signalView(signal: SignalComparison): TemplateResult {
-  const { name, kind, together, compared, sites, reference, frequencyHz } = signal
+/** A signal of the mesh, with its sites, their values and their lags. */
+export function signalView(signal: SignalComparison, removal: unknown): TemplateResult {
+  const { name, kind, together, compared, sites, reference, frequencyHz, input } = signal
   const ofRhythm = <T>(cell: T): T[] => (kind === 'rhythm' ? [cell] : [])
   const feedsChain = sites.some(({ chain }) => chain !== undefined)
   const ofFrequency = <T>(cell: T): T[] => (sites.some(({ frequency }) => frequency) ? [cell] : [])
   const titles = [
     t('Site'),
+    kind === 'rhythm' ? t('Amplitude') : t('Value'),
     ...ofRhythm(t('Behind {0}', reference)),
     t('Moves with {0}', reference),
     ...ofFrequency(t('Own frequency')),
@@ -28,19 +31,24 @@ export function signalView(signal: SignalComparison): TemplateResult {
   ]
   const rows = sites.map((site, at) => [
     site.name,
+    site.value === null ? '' : measure(site.value),
     ...ofRhythm(at === 0 ? t('reference') : lagOf(site)),
     site.inStep === null ? '' : decimal(site.inStep, 3),
     ...ofFrequency(frequencyOf(site)),
     STATES[site.state],
   ])
   return html`<section>
-    <h2>${t('Signal “{0}” by site', name)}</h2>
+    <header class="head">
+      <h2>${t('Signal “{0}” by site', name)}</h2>
+      ${removal}
+    </header>
     <p class="quiet">
       ${together === null ? t('There are not yet two sites to compare.') : t('{0} of {1} sites are compared. They move together by {2}, where 1 is perfectly and 0 is not at all.', compared, sites.length, decimal(together, 3))}
       ${frequencyHz === null ? nothing : t('The rhythm at {0} is {1}.', reference, rhythm(frequencyHz))}
     </p>
     ${tableOf(titles, rows, [t('Own frequency')])}
-    ${ofRhythm(keyed(name, html`<frequency-plot .name=${name} .feedsChain=${feedsChain}></frequency-plot>`))}
+    ${input?.problem ? html`<p class="watch">${withCommands(sentence(inPageWords({ code: '', message: input.problem }).message))}</p>` : nothing}
+    ${keyed(`${kind} ${name}`, html`<signal-plot .name=${name} .isLevel=${kind === 'level'} .feedsChain=${feedsChain}></signal-plot>`)}
   </section>`
 }
 

@@ -4,7 +4,7 @@ import { get, post } from '../../api.ts'
 import { directoryField } from '../../desktop.ts'
 import { Dialog } from '../../dialog.ts'
 import { list } from '../../format.ts'
-import { Action } from '../../action.ts'
+import { Action, type Field } from '../../action.ts'
 import { Live } from '../../live.ts'
 import { missing } from '../../room.ts'
 import { t } from '../../words.ts'
@@ -28,7 +28,7 @@ export default class AcceptFolderDialog extends Dialog {
       return html`<p>${t('No new folder is shared with this node.')}</p>
         <p class="quiet">${t('The owner of a folder shares it with the button “Share…” on its card.')}</p>
         ${unheard}`
-    return html`<form @submit=${this.#join}>
+    return html`<form @submit=${this.#joining.submit((field) => this.#join(field))}>
       <fieldset>
         <legend>${t('Folder')}</legend>
         ${offers.map(
@@ -48,16 +48,12 @@ export default class AcceptFolderDialog extends Dialog {
     </form>`
   }
 
-  #join(event: SubmitEvent): void {
-    event.preventDefault()
-    const form = new FormData(event.target as HTMLFormElement)
-    const { id, cell } = this.#found.value!.offers.find((offer) => offer.id === form.get('offer'))!
-    const params = { directory: String(form.get('directory')), cell }
-    void this.#joining.run(async () => {
-      const { name } = await post<typeof joinFolder>(`/api/v1/folders/${id}/join` as never, params as never)
-      this.close()
-      location.hash = hrefOf({ source: 'folder', root: name, path: [] })
-    })
+  async #join(field: Field): Promise<void> {
+    const { id, cell } = this.#found.value!.offers.find((offer) => offer.id === field('offer'))!
+    const params = { directory: field('directory'), cell }
+    const { name } = await post<typeof joinFolder>(`/api/v1/folders/${id}/join` as never, params as never)
+    this.close()
+    location.hash = hrefOf({ source: 'folder', root: name, path: [] })
   }
 }
 

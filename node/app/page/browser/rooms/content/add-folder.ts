@@ -6,7 +6,7 @@ import type { showId } from '../../../../../ops/status/routes.ts'
 import { get, post } from '../../api.ts'
 import { directoryField } from '../../desktop.ts'
 import { Dialog } from '../../dialog.ts'
-import { Action } from '../../action.ts'
+import { Action, type Field } from '../../action.ts'
 import { Live } from '../../live.ts'
 import { sentence, withCommands } from '../../room.ts'
 import { save } from '../../save.ts'
@@ -36,7 +36,7 @@ export default class AddFolderDialog extends Dialog {
   content(): TemplateResult {
     if (this.#added !== undefined) return this.#key(this.#added)
     const hosts = this.#hosts.value ?? []
-    return html`<form @submit=${this.#add}>
+    return html`<form @submit=${this.#adding.submit((field) => this.#add(field))}>
       <p>
         ${t('Kairos encrypts the files of a directory, keeps their versions, and syncs them with your other devices.')}
       </p>
@@ -77,12 +77,10 @@ export default class AddFolderDialog extends Dialog {
       </div>`
   }
 
-  #add(event: SubmitEvent): void {
-    event.preventDefault()
-    const form = new FormData(event.target as HTMLFormElement)
-    const [name, host] = ['name', 'host'].map((field) => String(form.get(field) ?? '').trim())
-    const params = { directory: String(form.get('directory')), ...(name && { name }), ...(host && { with: [host] }) }
-    void this.#adding.run(async () => (this.#added = await post<typeof addFolder>('/api/v1/folders', params)))
+  async #add(field: Field): Promise<void> {
+    const [name, host] = [field('name').trim(), field('host')]
+    const params = { directory: field('directory'), ...(name && { name }), ...(host && { with: [host] }) }
+    this.#added = await post<typeof addFolder>('/api/v1/folders', params)
   }
 }
 

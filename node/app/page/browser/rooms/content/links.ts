@@ -10,13 +10,13 @@ import type { showCellOrigin } from '../../../../../mesh/https/routes.ts'
 import { get, post, type ApiError } from '../../api.ts'
 import { Dialog, showDialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
-import { Action } from '../../action.ts'
+import { Action, type Field } from '../../action.ts'
 import { guard } from '../../leaving.ts'
 import { Live } from '../../live.ts'
 import { missing } from '../../room.ts'
 import { t } from '../../words.ts'
 import { folderPath } from './listing.ts'
-import { readSelf } from './rights.ts'
+import { readSelf } from '../../rights.ts'
 
 const [HOUR_S, DAY_S] = [3600, 86_400]
 const LIFETIMES: [seconds: number, text: string][] = [
@@ -86,7 +86,7 @@ export class LinksDialog extends Dialog {
         </p>
         ${self.role === 'full' ? html`<p>${this.#action.button(t('Set up HTTPS'), setUp)}</p>` : nothing}`
     if (this.#made === undefined)
-      return html`<form @submit=${this.#make}>
+      return html`<form @submit=${this.#action.submit((field) => this.#make(field))}>
         <p>${t('Anybody who has the link can download this version of the file, without Kairos.')}</p>
         <label class="field">
           ${t('The link works for')}
@@ -128,16 +128,10 @@ export class LinksDialog extends Dialog {
     </li>`
   }
 
-  #make(event: SubmitEvent): void {
-    event.preventDefault()
-    const expiresInSeconds = Number(new FormData(event.target as HTMLFormElement).get('seconds'))
-    void this.#action.run(async () => {
-      this.#made = await post<typeof addFolderLink>(folderPath(this.#folder, 'links'), {
-        path: this.#file,
-        expiresInSeconds,
-      } as never)
-      this.#isCopied = false
-    })
+  async #make(field: Field): Promise<void> {
+    const params = { path: this.#file, expiresInSeconds: Number(field('seconds')) }
+    this.#made = await post<typeof addFolderLink>(folderPath(this.#folder, 'links'), params as never)
+    this.#isCopied = false
   }
 }
 

@@ -3,9 +3,10 @@ import type { chatWithModel, listLoadedModels, listModels } from '../../../../..
 import type { ModelRow, PsDocument } from '../../../../../compute/models/schemas.ts'
 import { get, post } from '../../api.ts'
 import { bytes, shortCid } from '../../format.ts'
-import { Action } from '../../action.ts'
+import { Action, type Field } from '../../action.ts'
 import { Live } from '../../live.ts'
 import { problem, problemOfPart, Room } from '../../room.ts'
+import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
 
 const MAX_TOKENS = 256
@@ -24,28 +25,16 @@ class ModelList extends Room {
   override render(): TemplateResult | typeof nothing {
     const { models = [], members = [] } = this.#found.value ?? {}
     if (models.length === 0) return problemOfPart(this.#found.error)
+    const rows = models.map((model) => row(model, members))
     const chats = models.filter(({ cid, task, format }) => cid === null || (task === 'chat' && format === 'gguf'))
     return html`<h2>${t('Models')}</h2>
-      ${problem(this.#found.error)}
-      <table>
-        <thead>
-          <tr>
-            <th>${t('Name')}</th>
-            <th class="wide">${t('Kind')}</th>
-            <th>${t('State')}</th>
-            <th class="wide">CID</th>
-          </tr>
-        </thead>
-        <tbody>
-          ${models.map((model) => row(model, members))}
-        </tbody>
-      </table>
+      ${problem(this.#found.error)} ${tableOf([t('Name'), t('Kind'), t('State'), 'CID'], rows, [t('Kind'), 'CID'])}
       ${this.canChange && chats.length > 0 ? this.#form(chats) : nothing}`
   }
 
   #form(chats: readonly ModelRow[]): TemplateResult {
     const answer = this.#answer
-    return html`<form class="line" @submit=${this.#ask}>
+    return html`<form class="line" @submit=${this.#asking.submit((field) => this.#ask(field))}>
         <select name="model" aria-label=${t('Model')}>
           ${chats.map(({ name }) => html`<option value=${name}>${name}</option>`)}
         </select>
@@ -66,14 +55,10 @@ class ModelList extends Room {
       </div>`
   }
 
-  #ask(event: SubmitEvent): void {
-    event.preventDefault()
-    const form = new FormData(event.target as HTMLFormElement)
-    const params = { model: String(form.get('model')), prompt: String(form.get('prompt')), maxTokens: MAX_TOKENS }
+  async #ask(field: Field): Promise<void> {
+    const params = { model: field('model'), prompt: field('prompt'), maxTokens: MAX_TOKENS }
     this.#answer = undefined
-    void this.#asking.run(async () => {
-      this.#answer = await post<typeof chatWithModel>('/api/v1/models/chat', params)
-    })
+    this.#answer = await post<typeof chatWithModel>('/api/v1/models/chat', params)
   }
 }
 
@@ -83,14 +68,14 @@ async function find(signal: AbortSignal): Promise<Found> {
   return { models, members: (await get<typeof listLoadedModels>('/api/v1/models/ps', {}, signal)).members }
 }
 
-function row(model: ModelRow, members: Found['members']): TemplateResult {
+function row(model: ModelRow, members: Found['members']): unknown[] {
   const { name, task, format, quantisation, size, cid } = model
-  return html`<tr>
-    <th scope="row">${name}</th>
-    <td class="wide">${[task, format, quantisation, size && bytes(size)].filter(Boolean).join(', ')}</td>
-    <td>${stateOf(model, members)}</td>
-    <td class="wide">${cid === null ? t('unverified') : html`<code title=${cid}>${shortCid(cid)}</code>`}</td>
-  </tr>`
+  return [
+    name,
+    [task, format, quantisation, size && bytes(size)].filter(Boolean).join(', '),
+    stateOf(model, members),
+    cid === null ? t('unverified') : html`<code title=${cid}>${shortCid(cid)}</code>`,
+  ]
 }
 
 function stateOf({ cid, format }: ModelRow, members: Found['members']): TemplateResult | string {

@@ -2,7 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit'
 import type { addPin, getPin, recoverPins, showPinStatus } from '../../../../../files/pins/routes.ts'
 import { allNamesOf } from '../../../../../files/pins/marks/pin-names.ts'
 import type { PinCopy, PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
-import { Action } from '../../action.ts'
+import { Action, type Field } from '../../action.ts'
 import { get, post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { bytes, date, list, shortCid } from '../../format.ts'
@@ -12,7 +12,7 @@ import { t } from '../../words.ts'
 import { nameAt } from './listing.ts'
 import type { Place } from './places.ts'
 import { isOwned, keepersOf, rename, unchanged, unpin } from './removal.ts'
-import { may, readSelf } from './rights.ts'
+import { may, readSelf } from '../../rights.ts'
 
 /** Shows one pin's holders and why a copy is missing, and changes or removes the pin. */
 export class PinDialog extends Dialog {
@@ -77,7 +77,7 @@ export class PinDialog extends Dialog {
         ${label} <input name=${field} type="number" min="-1" max="64" .value=${String(value)} required />
       </label>`
     return html`<h3>${t('Change')}</h3>
-      <form @submit=${(event: SubmitEvent) => this.#save(event, pin, name)}>
+      <form @submit=${this.#doing.submit((field) => this.#save(field, pin, name), { done: () => t('Saved.') })}>
         <label class="field">
           ${t('Name')} <input name="name" .value=${name} maxlength="255" ?required=${name !== ''} />
         </label>
@@ -91,21 +91,15 @@ export class PinDialog extends Dialog {
       ${remove(t('Unpin…'), false)}`
   }
 
-  #save(event: SubmitEvent, seen: PinDocument, name: string): void {
-    event.preventDefault()
-    const form = new FormData(event.target as HTMLFormElement)
-    const [replicationMin, replicationMax] = [Number(form.get('replicationMin')), Number(form.get('replicationMax'))]
-    const to = String(form.get('name'))
-    const save = async (): Promise<void> => {
-      await unchanged(seen, name)
-      const copies = { path: seen.cid, replicationMin, replicationMax, keepExpiry: true }
-      if (replicationMin !== seen.replicationMin || replicationMax !== seen.replicationMax)
-        await post<typeof addPin>('/api/v1/pins/add', copies)
-      if (to === name) return
-      await rename(seen, name, to)
-      this.#place = { ...this.#place, name: to }
-    }
-    void this.#doing.run(save, { done: () => t('Saved.') })
+  async #save(field: Field, seen: PinDocument, name: string): Promise<void> {
+    const [replicationMin, replicationMax] = [Number(field('replicationMin')), Number(field('replicationMax'))]
+    await unchanged(seen, name)
+    const copies = { path: seen.cid, replicationMin, replicationMax, keepExpiry: true }
+    if (replicationMin !== seen.replicationMin || replicationMax !== seen.replicationMax)
+      await post<typeof addPin>('/api/v1/pins/add', copies)
+    if (field('name') === name) return
+    await rename(seen, name, field('name'))
+    this.#place = { ...this.#place, name: field('name') }
   }
 }
 

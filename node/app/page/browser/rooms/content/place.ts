@@ -28,7 +28,7 @@ import {
 import { matches } from './names.ts'
 import { cidPathOf, glyphHref, hrefOf, TOP, type Place } from './places.ts'
 import { isOwned, keepersOf } from './removal.ts'
-import { may, readSelf } from './rights.ts'
+import { may, readSelf } from '../../rights.ts'
 import './view.ts'
 
 const FOLDER_EVERY_MS = 5000

@@ -17,7 +17,7 @@ import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
 import InviteDialog, { folderRoleField } from '../mesh/invite.ts'
 import { folderPath } from './listing.ts'
-import { readSelf } from './rights.ts'
+import { readSelf } from '../../rights.ts'
 
 type Member = FolderStatus['members'][number]
 

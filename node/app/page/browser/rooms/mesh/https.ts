@@ -4,7 +4,6 @@ import type { setUpHttps } from '../../../../../mesh/https/routes.ts'
 import { post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
 import { Action } from '../../action.ts'
-import { problem } from '../../room.ts'
 import { t } from '../../words.ts'
 
 /** Does what `kairos https setup` does: it first shows the plan and the terms, and then carries the plan out. */
@@ -17,7 +16,6 @@ export default class HttpsDialog extends Dialog {
 
   content(): TemplateResult {
     const { steps = [], terms = null, isDone } = this.#answer ?? {}
-    const { isBusy, error } = this.#asking
     const list = html`<ul>
       ${steps.map((step) => html`<li>${step}</li>`)}
     </ul>`
@@ -27,7 +25,7 @@ export default class HttpsDialog extends Dialog {
     const link = terms?.startsWith('https://')
       ? html`<a href=${terms} target="_blank" rel="noreferrer">${terms}</a>`
       : terms
-    return html`<form @submit=${this.#ask} @input=${this.#changed}>
+    return html`<form @submit=${this.#asking.submit(() => this.#ask())} @input=${this.#changed}>
       <label class="field">
         ${t('A name that leads to your home, or nothing to use its address')}
         <input name="name" autocapitalize="off" placeholder="home.example.org" />
@@ -43,10 +41,8 @@ export default class HttpsDialog extends Dialog {
           : html`${list}
               <p>${t('The authority’s terms:')} ${link ?? t('none')}</p>`
       }
-      ${problem(error)}
-      <button class="main" ?disabled=${isBusy}>
-        ${this.#answer === undefined ? t('Check') : t('Agree and set up')}
-      </button>
+      ${this.#asking.result}
+      <button class="main">${this.#answer === undefined ? t('Check') : t('Agree and set up')}</button>
     </form>`
   }
 
@@ -58,13 +54,10 @@ export default class HttpsDialog extends Dialog {
     this.requestUpdate()
   }
 
-  #ask(event: SubmitEvent): void {
-    event.preventDefault()
+  async #ask(): Promise<void> {
     const [given, agree] = [this.#given, this.#answer !== undefined]
-    void this.#asking.run(async () => {
-      const answer = await post<typeof setUpHttps>('/api/v1/https/setup', { ...given, agree })
-      if (agree || given === this.#given) this.#answer = answer
-    })
+    const answer = await post<typeof setUpHttps>('/api/v1/https/setup', { ...given, agree })
+    if (agree || given === this.#given) this.#answer = answer
   }
 }
 

@@ -6,7 +6,7 @@ import type { InviteDocument, inviteMember } from '../../../../../mesh/membershi
 import { get, post } from '../../api.ts'
 import { choice, Dialog, showDialog } from '../../dialog.ts'
 import { date } from '../../format.ts'
-import { Action } from '../../action.ts'
+import { Action, type Field } from '../../action.ts'
 import { Live } from '../../live.ts'
 import { sentence, withCommands } from '../../room.ts'
 import '../../ticket.ts'
@@ -51,7 +51,7 @@ export default class InviteDialog extends Dialog {
   }
 
   #form(): TemplateResult {
-    return html`<form @submit=${this.#ask} @change=${this.#changed}>
+    return html`<form @submit=${this.#asking.submit((field) => this.#ask(field))} @change=${this.#changed}>
       <fieldset>
         <legend>${t('What joins')}</legend>
         ${ROLES.map(([role, title, does]) => choice('role', role, title, does, role === 'light'))}
@@ -69,8 +69,8 @@ export default class InviteDialog extends Dialog {
         </label>
       </div>
       ${this.#asking.result}
-      ${this.#asking.error?.code === 'E_NO_HTTPS' ? html`<button type="button" @click=${() => this.#asking.run(() => showDialog(() => import('./https.ts')))}>${t('Set up HTTPS')}</button>` : nothing}
-      <button class="main" ?disabled=${this.#asking.isBusy}>${t('Make a link')}</button>
+      ${this.#asking.error?.code === 'E_NO_HTTPS' ? this.#asking.button(t('Set up HTTPS'), () => showDialog(() => import('./https.ts'))) : nothing}
+      <button class="main">${t('Make a link')}</button>
     </form>`
   }
 
@@ -125,17 +125,15 @@ export default class InviteDialog extends Dialog {
     this.requestUpdate()
   }
 
-  #ask(event: SubmitEvent): void {
-    event.preventDefault()
-    const form = new FormData(event.target as HTMLFormElement)
+  async #ask(field: Field): Promise<void> {
     const role = this.#role as InviteDocument['role']
     // The right folder.sync lets the machine also sync the folders that are shared with it later.
     const offer = this.#hasFolder
-      ? { folder: this.#folder, as: form.get('as') as 'writer', allow: ['folder.sync'], phone: form.has('phone') }
-      : { uses: Number(form.get('uses')) }
-    const sleeps = form.get('always-on') === 'no' && { sleeps: true }
-    const params = { role, expiresInSeconds: Number(form.get('expires')), ...offer, ...sleeps }
-    void this.#asking.run(async () => (this.#ticket = await post<typeof inviteMember>('/api/v1/invite', params)))
+      ? { folder: this.#folder, as: field('as') as 'writer', allow: ['folder.sync'], phone: field('phone') !== '' }
+      : { uses: Number(field('uses')) }
+    const sleeps = field('always-on') === 'no' && { sleeps: true }
+    const params = { role, expiresInSeconds: Number(field('expires')), ...offer, ...sleeps }
+    this.#ticket = await post<typeof inviteMember>('/api/v1/invite', params)
   }
 }
 

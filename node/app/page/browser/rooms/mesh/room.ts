@@ -120,6 +120,7 @@ export default class MeshRoom extends Room {
     const found = this.#found.value
     const listed = found === undefined ? nodes : nodesOf({ ...known, peers: found.peers })
     this.#tellDialog([...listed, ...nodes], known)
+    const canInvite = this.canChange && status.allow === undefined
     const firing = known.firing.filter((alert) => !isOver(alert, known, nodes))
     return html`<alert-list .firing=${firing} .canChange=${this.canChange}></alert-list>
       ${problemOfPart(this.#alerts.error)}
@@ -135,14 +136,14 @@ export default class MeshRoom extends Room {
       <section>
         <header class="head">
           <h2>${t('Nodes')}</h2>
-          ${this.canChange && status.allow === undefined ? this.#opening.button(t('Invite a machine'), () => showDialog(() => import('./invite.ts'))) : nothing}
+          ${canInvite ? this.#opening.button(t('Invite a machine'), () => showDialog(() => import('./invite.ts'))) : nothing}
         </header>
         ${known.sync && html`<p class="quiet">T_sync: ${describeSource(known.sync, LANGUAGE)}</p>`}
         ${problemOfPart(this.#sync.error)} ${this.#opening.result}
         ${this.#table(listed, unlistedIn(found ?? this.#peers.value))}
         <mesh-question></mesh-question>
       </section>
-      <light-panel .canChange=${this.canChange}></light-panel>`
+      <light-panel .canChange=${canInvite}></light-panel>`
   }
 
   #tellDialog(nodes: readonly MeshNode[], { status, lacking }: OverviewData): void {

@@ -44,10 +44,8 @@ class FirstSteps extends Room {
     if (has === undefined || localStorage.getItem(HIDDEN) !== null) return nothing
     const [hasFolder, hasCompany, hasSignal] = [has.folder, this.nodes > 1, has.signal || this.hasRhythm]
     if (hasFolder && hasCompany && hasSignal) return nothing
-    const button = (label: string, load: Parameters<typeof showDialog>[0]) => {
-      const show = () => this.#opening.run(() => showDialog(load, () => this.#has.refresh()))
-      return html`<button class="link" @click=${show}>${label}</button>`
-    }
+    const button = (label: string, load: Parameters<typeof showDialog>[0]) =>
+      this.#opening.button(label, () => showDialog(load), { class: 'link' })
     const folder = button(t('Add a folder'), () => import('../content/add-folder.ts'))
     const invite = button(t('Invite a machine'), () => import('./invite.ts'))
     const signal = button(t('Add a signal'), () => import('../coherence/add-signal.ts'))

@@ -10,7 +10,7 @@ import type {
 import { get, post } from '../../api.ts'
 import { Dialog, present } from '../../dialog.ts'
 import { date } from '../../format.ts'
-import { Action } from '../../action.ts'
+import { Action, type Field } from '../../action.ts'
 import { guard } from '../../leaving.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
@@ -93,7 +93,7 @@ class TokenDialog extends Dialog {
   }
 
   #form(): TemplateResult {
-    return html`<form @submit=${this.#ask}>
+    return html`<form @submit=${this.#asking.submit((field) => this.#ask(field))}>
       <label>${t('Name of the program')} <input name="subject" placeholder="shop" required /></label>
       <label>
         ${t('Rights, one on each line')}
@@ -119,16 +119,12 @@ class TokenDialog extends Dialog {
     </form>`
   }
 
-  #ask(event: SubmitEvent): void {
-    event.preventDefault()
-    const form = new FormData(event.target as HTMLFormElement)
-    const allow = String(form.get('allow'))
+  async #ask(field: Field): Promise<void> {
+    const allow = field('allow')
       .split('\n')
       .flatMap((line) => line.trim() || [])
-    const params = { subject: String(form.get('subject')).trim(), allow, forSeconds: Number(form.get('seconds')) }
-    void this.#asking.run(async () => {
-      this.#issued = await post<typeof createToken>('/api/v1/tokens/create', params)
-    })
+    const params = { subject: field('subject').trim(), allow, forSeconds: Number(field('seconds')) }
+    this.#issued = await post<typeof createToken>('/api/v1/tokens/create', params)
   }
 }
 

@@ -54,7 +54,7 @@ class PracticeReminders extends PageElement {
       </ul>
       ${
         mayAdd
-          ? html`<form class="line" @submit=${this.#add}>
+          ? html`<form class="line" @submit=${this.#doing.submit((field) => this.#add(field('at')))}>
               <label>${t('{0}, every day at', this.chosen!.name)} <input type="time" name="at" required /></label>
               <button>${t('Remind me')}</button>
             </form>`
@@ -80,11 +80,9 @@ class PracticeReminders extends PageElement {
     </li>`
   }
 
-  #add(event: SubmitEvent): void {
-    event.preventDefault()
-    const at = String(new FormData(event.target as HTMLFormElement).get('at'))
+  #add(at: string): Promise<unknown> {
     const { timeZone: zone } = new Intl.DateTimeFormat('en').resolvedOptions()
-    void this.#doing.run(() => post<typeof addReminder>('/api/v1/reminders/add', { glyph: this.chosen!.cid, at, zone }))
+    return post<typeof addReminder>('/api/v1/reminders/add', { glyph: this.chosen!.cid, at, zone })
   }
 }
 

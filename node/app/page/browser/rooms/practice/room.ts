@@ -9,7 +9,9 @@ import type {
 import type { suggestGlyphs } from '../../../../practice/suggestions/routes.ts'
 import { get, list, post } from '../../api.ts'
 import { Action } from '../../action.ts'
+import { present } from '../../dialog.ts'
 import { Live } from '../../live.ts'
+import { mayPin, readSelf } from '../../rights.ts'
 import { missing, problem, Room } from '../../room.ts'
 import './gatherings.ts'
 import type { Cue } from './gatherings.ts'
@@ -18,6 +20,7 @@ import './past.ts'
 import './reminders.ts'
 import './session.ts'
 import type { PracticeSession } from './session.ts'
+import { GlyphDialog } from './write.ts'
 import { t } from '../../words.ts'
 
 /** A suggested glyph comes with its reasons. */
@@ -38,12 +41,18 @@ export default class PracticeRoom extends Room {
     restMs: 0,
   })
   readonly #adding = new Action(this)
+  readonly #self = readSelf(this)
   /** The glyph that the address named when it was last followed. */
   #linked: string | undefined
   /** The glyph of a gathering that has begun, until its session can start. */
   #awaited: string | undefined
   /** Caches the rendered guidance. */
   #guidance: { of: GlyphDocument; element: HTMLElement } | undefined
+
+  /** Glyphs and kept sessions are pins. */
+  get #canPin(): boolean {
+    return this.canChange && mayPin(this.#self.value)
+  }
 
   async #find(signal: AbortSignal): Promise<Row[]> {
     const search = this.#search === '' ? {} : { text: this.#search }
@@ -114,12 +123,21 @@ export default class PracticeRoom extends Room {
       </header>
       <practice-gatherings @cue=${this.#follow}></practice-gatherings>
       ${rows === undefined ? missing(error) : html`${problem(error)} ${this.#glyphList(rows)}`} ${this.#glyph()}
+      ${this.#canPin && rows !== undefined ? this.#writing(document) : nothing}
       <practice-reminders
         .canChange=${this.canChange}
         .chosen=${document && { cid: document.cid, name: document.glyph.name }}
       ></practice-reminders>
-      <practice-past .canChange=${this.canChange}></practice-past>
+      <practice-past .canChange=${this.#canPin}></practice-past>
     </div>`
+  }
+
+  #writing(chosen: GlyphDocument | undefined): TemplateResult {
+    const write = (before?: GlyphDocument) => () => present(new GlyphDialog(before, (cid) => this.#choose(cid)))
+    return html`<p class="actions">
+      <button @click=${write()}>${t('Write a glyph')}</button>
+      ${chosen && html`<button @click=${write(chosen)}>${t('Change this glyph')}</button>`}
+    </p>`
   }
 
   #glyphList(rows: readonly Row[]): TemplateResult {
@@ -152,7 +170,7 @@ export default class PracticeRoom extends Room {
       <p>
         ${t('There are no glyphs here yet.')} ${t('A glyph is a short breathing exercise. Twelve come with Kairos.')}
       </p>
-      ${this.canChange ? this.#adding.button(t('Add the included glyphs'), add, { class: 'main' }) : nothing}
+      ${this.#canPin ? this.#adding.button(t('Add the included glyphs'), add, { class: 'main' }) : nothing}
       ${this.#adding.result}
     </div>`
   }
@@ -171,6 +189,7 @@ export default class PracticeRoom extends Room {
         .document=${document}
         .about=${about}
         .canChange=${this.canChange}
+        .canKeep=${this.#canPin}
         @practising=${this.#practising}
       ></practice-session>`
   }

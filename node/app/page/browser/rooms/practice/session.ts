@@ -45,11 +45,13 @@ class PracticeSession extends PageElement {
     document: { attribute: false },
     about: { attribute: false },
     canChange: { attribute: false },
+    canKeep: { attribute: false },
   }
   declare document: GlyphDocument
   /** What the glyph says, to be read before one begins. */
   declare about: TemplateResult
   declare canChange: boolean
+  declare canKeep: boolean
   /** When the first breath began, in ms of `performance.now()`. */
   #since: number | undefined
   /** When the person joined that breath, which the whole mesh shares. */
@@ -220,10 +222,10 @@ class PracticeSession extends PageElement {
       <p><bdi>${glyph.name}</bdi>, ${duration(seconds)}. ${found}</p>
       ${swingOf(practice)} ${curve(coherence, undefined)}
       <div class="line">
-        ${this.canChange ? this.#keeping.button(t('Keep it'), () => this.#keep(practice)) : nothing}
+        ${this.canKeep ? this.#keeping.button(t('Keep it'), () => this.#keep(practice)) : nothing}
         ${this.#keeping.button(t('Forget it'), async () => this.#forget(practice), { ask })}
       </div>
-      ${this.canChange ? html`<p class="quiet">${t('Saved sessions are stored on this node only. The other nodes of its cell can read them.')}</p>` : nothing}
+      ${this.canKeep ? html`<p class="quiet">${t('Saved sessions are stored on this node only. The other nodes of its cell can read them.')}</p>` : nothing}
     </section>`
   }
 

@@ -1,14 +1,17 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { listKeys } from '../../../../../state/kv/routes.ts'
+import type { deleteKeys, listKeys, putKey } from '../../../../../state/kv/routes.ts'
 import type { Entry, WatchRow } from '../../../../../state/kv/schemas.ts'
-import { get, type ApiError } from '../../api.ts'
+import { Action } from '../../action.ts'
+import { get, post, type ApiError } from '../../api.ts'
 import { count, date } from '../../format.ts'
 import { Live } from '../../live.ts'
-import { missing, noneYet, problem, problemOfPart, Room } from '../../room.ts'
+import { may, mayFor, readSelf } from '../../rights.ts'
+import { missing, problem, problemOfPart, Room } from '../../room.ts'
+import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
 import { watchKeys } from './key-watch.ts'
 import { pager } from './pager.ts'
-import { valueText } from './value.ts'
+import { deleteButton, editButton, valueText } from './value.ts'
 
 const PAGE = 50
 const SHOWN_CHANGES = 20
@@ -22,9 +25,11 @@ class KeyList extends Room {
   /** Why the watch has broken off, until it has resumed. */
   #watchError: ApiError | undefined
   #watching = new AbortController()
+  readonly #self = readSelf(this)
+  readonly #deleting = new Action(this)
   readonly #page = new Live(this, (signal) => {
     const after = this.#cursors.at(-1)
-    const params = { prefix: base64Of(this.#prefix), limit: PAGE, stale: true, ...(after && { after }) }
+    const params = { prefix: base64Of(this.#prefix), limit: PAGE, ...(after && { after }) }
     return get<typeof listKeys>('/api/v1/kv/list', { ...params, encoding: 'base64' }, signal)
   })
 
@@ -40,7 +45,12 @@ class KeyList extends Room {
 
   override render(): TemplateResult {
     const { value, error } = this.#page
-    return html`<h2>${t('Keys')}</h2>
+    const write = (key: string, value: string) => post<typeof putKey>('/api/v1/kv/put', { key, value, was: null })
+    const title = t('Add a key')
+    return html`<header class="head">
+        <h2>${t('Keys')}</h2>
+        ${this.canChange && may(this.#self.value, 'kv.write') ? editButton(title, { title, key: this.#prefix, write }) : nothing}
+      </header>
       <p class="quiet">${t('Applications store keys in the cell, whose members agree on every write.')}</p>
       <input
         type="search"
@@ -49,6 +59,7 @@ class KeyList extends Room {
         placeholder=${t('Prefix of the keys')}
         @input=${this.#searched}
       />
+      ${this.#deleting.result}
       ${value === undefined ? missing(error) : html`${problem(error)} ${this.#table(value.entries)}`}
       ${
         value === undefined
@@ -64,32 +75,30 @@ class KeyList extends Room {
   }
 
   #table(entries: readonly Entry[]): TemplateResult {
-    if (entries.length === 0 && this.#prefix === '' && this.#cursors.length === 0)
-      return noneYet('kairos kv set KEY VALUE')
     if (entries.length === 0) return html`<p class="none">${t('There are no keys here.')}</p>`
-    return html`<table>
-      <thead>
-        <tr>
-          <th>${t('Key')}</th>
-          <th>${t('Value')}</th>
-          <th class="wide">${t('Revision')}</th>
-          <th class="wide">${t('Lifetime')}</th>
-        </tr>
-      </thead>
-      <tbody>
-        ${entries.map(
-          ({ key, value, modRevision, lease, expires }) =>
-            html`<tr>
-              <th scope="row">${textOf(key)}</th>
-              <td>${valueText(textOf(value))}</td>
-              <td class="wide">${modRevision}</td>
-              <td class="wide">
-                ${lease ? t('lease {0}', lease) : ''} ${expires ? t('expires {0}', date(expires)) : ''}
-              </td>
-            </tr>`,
-        )}
-      </tbody>
-    </table>`
+    const rows = entries.map((entry) => {
+      const { key, value, modRevision, lease, expires } = entry
+      const lifetime = `${lease ? t('lease {0}', lease) : ''} ${expires ? t('expires {0}', date(expires)) : ''}`
+      return [textOf(key), html`${valueText(textOf(value))} ${this.#controls(entry)}`, modRevision, lifetime]
+    })
+    return tableOf([t('Key'), t('Value'), t('Revision'), t('Lifetime')], rows, [t('Revision'), t('Lifetime')])
+  }
+
+  /** Both apply only to the revision that is shown, and a changed key keeps its lifetime. */
+  #controls({ key, value, modRevision: ifRevision, lease, expires }: Entry): TemplateResult | typeof nothing {
+    const [name, text] = [textOf(key), textOf(value)]
+    if (!this.canChange || !mayFor(this.#self.value, 'kv.write', name)) return nothing
+    const seen = { key, ifRevision, encoding: 'base64' } as const
+    const write = (_: string, next: string) => {
+      const ttl = expires && Math.max(1, Math.round((Date.parse(expires) - Date.now()) / 1000))
+      const lifetime = lease ? { lease } : ttl ? { ttl } : {}
+      return post<typeof putKey>('/api/v1/kv/put', { ...seen, ...lifetime, value: base64Of(next) })
+    }
+    const isText = base64Of(text) === value
+    return html`<span class="controls">
+      ${isText ? editButton(t('Change…'), { title: t('Change {0}', name), key: name, value: text, write }) : nothing}
+      ${deleteButton(this.#deleting, name, () => post<typeof deleteKeys>('/api/v1/kv/delete', seen))}
+    </span>`
   }
 
   readonly #show = (cursors: string[]): void => {

@@ -1,18 +1,22 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type {
+  createSpace,
   listRegisters,
   listSpaces,
   observeRegister,
   RegisterDocument,
+  removeRegister,
+  setRegister,
 } from '../../../../../state/registers/routes.ts'
 import { get, list, post } from '../../api.ts'
 import { date } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { missing, noneYet, problem, Room } from '../../room.ts'
+import { may, readSelf } from '../../rights.ts'
+import { missing, problem, Room } from '../../room.ts'
 import { t } from '../../words.ts'
 import { pager } from './pager.ts'
-import { valueText } from './value.ts'
+import { deleteButton, editButton, valueText } from './value.ts'
 
 const PAGE = 50
 
@@ -22,7 +26,8 @@ class RegisterList extends Room {
   #onlyConflicts = false
   /** For each page before the shown one, its last key. */
   #cursors: string[] = []
-  readonly #resolving = new Action(this)
+  readonly #self = readSelf(this)
+  readonly #doing = new Action(this)
   readonly #found = new Live(this, (signal) => this.#find(signal), {
     on: ['register'],
     restMs: 100,
@@ -41,13 +46,20 @@ class RegisterList extends Room {
 
   override render(): TemplateResult {
     const { value, error } = this.#found
-    const heading = html`<h2>${t('Registers')}</h2>
+    const { spaces = [], space, registers = [] } = value ?? {}
+    const canWrite = this.canChange && may(this.#self.value, 'reg.write')
+    const canWriteHere = canWrite && space?.isWritable === true
+    const title = t('Add a register')
+    const heading = html`<header class="head">
+        <h2>${t('Registers')}</h2>
+        ${canWriteHere ? editButton(title, { title, key: `${space.name}/`, write: writeOver('none') }) : nothing}
+      </header>
       <p class="quiet">
         ${t('Several cells can write a register, even offline. Concurrent values stay until somebody chooses one.')}
-      </p>`
+      </p>
+      ${this.#doing.result}`
     if (value === undefined) return html`${heading} ${missing(error)}`
-    const { spaces, space, registers } = value
-    if (space === undefined) return html`${heading} ${noneYet('kairos space create NAME')}`
+    if (space === undefined) return html`${heading} ${this.#withoutSpace(canWrite)}`
     const shown = registers.slice(0, PAGE)
     const last = registers.length > PAGE ? shown.at(-1)!.key : undefined
     return html`${heading}
@@ -60,18 +72,36 @@ class RegisterList extends Room {
         >
         <label><input type="checkbox" @change=${this.#filter} /> ${t('Only registers with several values')}</label>
       </p>
-      ${problem(this.#resolving.error ?? error)}
-      ${shown.length === 0 ? html`<p class="none">${t('There are no registers here.')}</p>` : nothing}
-      ${shown.map((register) => this.#register(register, this.canChange && space.isWritable))}
+      ${problem(error)} ${shown.length === 0 ? html`<p class="none">${t('There are no registers here.')}</p>` : nothing}
+      ${shown.map((register) => this.#register(register, canWriteHere))}
       <p class="line">${pager(this.#cursors, last, (cursors) => this.#show(cursors))}</p>`
   }
 
-  #register(register: RegisterDocument, mayResolve: boolean): TemplateResult {
-    const { key, values, entangled } = register
-    const keep = (id: string) =>
-      html`<button ?disabled=${this.#resolving.isBusy} @click=${() => this.#keep(register, id)}>
-        ${t('Keep this value')}
-      </button>`
+  #withoutSpace(canWrite: boolean): TemplateResult {
+    const create = this.#doing.submit((field) =>
+      post<typeof createSpace>('/api/v1/spaces/create', { name: field('name') }),
+    )
+    const form = html`<form class="line" @submit=${create}>
+      <input name="name" aria-label=${t('Name of the space')} placeholder=${t('Name of the space')} required />
+      <button>${t('Create a space')}</button>
+    </form>`
+    return html`<p class="none">${t('Registers belong to a space, and this node has none yet.')}</p>
+      ${canWrite ? form : nothing}`
+  }
+
+  /** The node refuses each change if a value has arrived that the person has not seen. */
+  #register({ key, version: was, values, entangled }: RegisterDocument, canWrite: boolean): TemplateResult {
+    const keep = (pick: string) =>
+      this.#doing.button(
+        t('Keep this value'),
+        () => post<typeof observeRegister>('/api/v1/registers/observe', { key, rule: 'pick', pick, was }),
+        { ask: { loss: t('The other values of {0} are lost.', key), verb: t('Keep this value') }, class: '' },
+      )
+    const editing = { title: t('Change {0}', key), key, value: values[0]?.value ?? '', write: writeOver(was) }
+    const controls = html`<span class="controls">
+      ${editButton(t('Change…'), editing)}
+      ${deleteButton(this.#doing, key, () => post<typeof removeRegister>('/api/v1/registers/rm', { key, was }))}
+    </span>`
     return html`<article>
       <h3>
         ${key}
@@ -83,17 +113,10 @@ class RegisterList extends Room {
           html`<div class="line">
             ${value === null ? t('was deleted') : valueText(value)}
             <span class="quiet">${writer}, ${date(time)}</span>
-            ${mayResolve && values.length > 1 ? keep(id) : nothing}
+            ${canWrite ? (values.length > 1 ? keep(id) : controls) : nothing}
           </div>`,
       )}
     </article>`
-  }
-
-  /** The node refuses the choice if a value has arrived that the person has not seen. */
-  #keep({ key, version }: RegisterDocument, pick: string): void {
-    void this.#resolving
-      .run(() => post<typeof observeRegister>('/api/v1/registers/observe', { key, rule: 'pick', pick, was: version }))
-      .then(() => this.#found.refresh())
   }
 
   #choose(event: Event): void {
@@ -111,5 +134,8 @@ class RegisterList extends Room {
     this.#found.refresh()
   }
 }
+
+const writeOver = (was: string) => (key: string, value: string) =>
+  post<typeof setRegister>('/api/v1/registers/set', { key, value, was })
 
 customElements.define('register-list', RegisterList)

@@ -8,7 +8,7 @@ import './registers.ts'
 export default class StateRoom extends Room {
   override render(): TemplateResult {
     return html`<h1>${t('Data')}</h1>
-      <section><key-list></key-list></section>
+      <section><key-list .canChange=${this.canChange}></key-list></section>
       <section><register-list .canChange=${this.canChange}></register-list></section>`
   }
 }

@@ -1,4 +1,7 @@
-import { html, type TemplateResult } from 'lit'
+import { html, nothing, type TemplateResult } from 'lit'
+import type { Action, Field } from '../../action.ts'
+import { present } from '../../dialog.ts'
+import { FormDialog } from '../../form-dialog.ts'
 import { count } from '../../format.ts'
 import { t } from '../../words.ts'
 
@@ -15,3 +18,50 @@ export function valueText(value: string): TemplateResult {
     ${hidden > 0 ? t('{0} more characters are not shown.', count(hidden)) : ''}
   </details>`
 }
+
+interface Editing {
+  title: string
+  /** The key of a new value, as far as it is known. An existing key cannot be changed. */
+  key: string
+  /** Undefined for a new key. */
+  value?: string
+  write(key: string, value: string): Promise<unknown>
+}
+
+/** Writes a key or a register. */
+class ValueDialog extends FormDialog {
+  declare editing: Editing
+
+  heading = (): string => this.editing.title
+
+  protected fields(): TemplateResult {
+    const { key, value } = this.editing
+    return html`<label class="field">
+        ${t('Key')} <input name="key" .value=${key} ?readonly=${value !== undefined} required spellcheck="false" />
+      </label>
+      <label class="field">
+        ${t('Value')} <textarea name="value" rows="5" .value=${value ?? ''} spellcheck="false"></textarea>
+      </label>`
+  }
+
+  protected save(field: Field): Promise<unknown> {
+    // A field of one line drops the line ends of a key.
+    const { key, value } = this.editing
+    return this.editing.write(value === undefined ? field('key') : key, field('value'))
+  }
+}
+
+/** A button that opens the dialog. A text area would change the line ends of Windows, so such a value has none. */
+export function editButton(label: string, editing: Editing): TemplateResult | typeof nothing {
+  if (editing.value?.includes('\r')) return nothing
+  const open = () => present(Object.assign(new ValueDialog(), { editing }))
+  const kind = editing.value === undefined ? '' : 'link'
+  return html`<button class=${kind} aria-label=${editing.title} @click=${open}>${label}</button>`
+}
+
+export function deleteButton(action: Action, key: string, work: () => Promise<unknown>): TemplateResult {
+  const ask = { loss: t('The value of {0} is lost for every program that reads it.', key), verb: t('Delete') }
+  return action.button(t('Delete…'), work, { ask, done: () => t('{0} is deleted.', key), class: 'link' })
+}
+
+customElements.define('value-dialog', ValueDialog)

@@ -3,7 +3,7 @@ import uPlot from 'uplot'
 import type { DocumentOf } from '../../../../../base/http/route.ts'
 import type { listSignalEvents, showSignal } from '../../../../../sensing/signals/routes.ts'
 import { get } from '../../api.ts'
-import { count, date, shortTime, rhythm } from '../../format.ts'
+import { count, date, measure, shortTime, rhythm } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { problemOfPart } from '../../room.ts'
 import { tableOf } from '../../table.ts'
@@ -17,6 +17,7 @@ const MAX_SLOTS = 600
 const MAX_EVENTS = 10
 /** The axis spans at least this share of the frequency, so that rounding does not look like an event. */
 const LEAST_SPAN = 0.001
+const LEAST_SECONDS = 10
 
 type Listed = Pick<DocumentOf<typeof listSignalEvents>, 'events' | 'siteEvents'>
 type SignedEvent = Listed['events'][number]
@@ -24,26 +25,38 @@ type SignedEvent = Listed['events'][number]
 interface Line {
   peerId: string
   name: string
-  /** Mesh time in milliseconds, and the frequency where it is known. */
+  /** Mesh time in milliseconds, and the value or the frequency where it is known. */
   trace: [number, number | null][]
 }
 
-/** Plots the frequency of each site of one signal, and marks and lists the events that epochs have signed. */
-class FrequencyPlot extends PlotElement {
-  static override properties = { name: { attribute: false }, feedsChain: { attribute: false } }
+/** Plots the level or the frequency of each site of one signal, and marks and lists the events that epochs have signed. */
+class SignalPlot extends PlotElement {
+  static override properties = {
+    name: { attribute: false },
+    isLevel: { attribute: false },
+    feedsChain: { attribute: false },
+  }
   declare name: string
+  declare isLevel: boolean
   declare feedsChain: boolean
   readonly #lines: Live<Line[]> = new Live(this, (signal) => this.#loadLines(signal), { everyMs: 2000, isCostly: true })
   readonly #events = new Live(this, (signal) => this.#loadEvents(signal), { everyMs: 4000, isCostly: true })
+
+  get #format(): (value: number) => string {
+    return this.isLevel ? measure : rhythm
+  }
 
   async #loadLines(signal: AbortSignal): Promise<Line[]> {
     const path = `/api/v1/signals/${this.name}`
     const { sites, slotS } = await get<typeof showSignal>(path as never, { trace: true } as never, signal)
     const seen = new Map(this.#lines.value?.map(({ peerId, trace }) => [peerId, trace]))
     const oldestMs = Math.max(...sites.map(({ trace }) => trace?.at(-1)?.[0] ?? 0)) - 1000 * slotS * MAX_SLOTS
-    return sites.flatMap(({ peerId, name, state, trace = [] }) => {
+    return sites.flatMap(({ peerId, name, state, levels, trace: frequencies }) => {
+      const trace = levels ?? frequencies ?? []
       if (state === 'different' || trace.length === 0) return []
       const earlier = (seen.get(peerId) ?? []).filter(([ms]) => ms < trace[0]![0])
+      // The sensor of a level may keep its own pace, so its pauses are no gaps.
+      if (this.isLevel) return [{ peerId, name, trace: [...earlier, ...trace].slice(-MAX_SLOTS) }]
       const all = [...earlier, ...trace].filter(([ms]) => ms > oldestMs)
       return [{ peerId, name, trace: markGaps(all, 1000 * slotS) }]
     })
@@ -68,15 +81,15 @@ class FrequencyPlot extends PlotElement {
       (line, at) =>
         html`<li>
           <span class="swatch series-${at % COLOURS}" aria-hidden="true">■</span> ${line.name}
-          <span class="quiet">${describeRange(line)}</span>
+          <span class="quiet">${describeRange(line, this.#format)}</span>
         </li>`,
     )
-    const plot = html`<h3>${t('Frequency by site')}</h3>
+    const plot = html`<h3>${this.isLevel ? t('Recent values') : t('Frequency by site')}</h3>
       <ul class="key">
         ${key}
       </ul>
       <div class="forecast-plot"></div>
-      <p class="quiet">${t('The lines of sites in step cover each other. Shading marks a signed event.')}</p>`
+      ${this.isLevel ? nothing : html`<p class="quiet">${t('The lines of sites in step cover each other. Shading marks a signed event.')}</p>`}`
     const table = html`<h3>${t('Signed events')}</h3>
       ${tableOf([t('Beginning'), t('Event'), t('Proved by')], events.map(listCells))}`
     const siteRows = siteEvents.map((event) => [event.name ?? t('in the cell {0}', event.cell), ...listCells(event)])
@@ -106,16 +119,19 @@ class FrequencyPlot extends PlotElement {
     const options: uPlot.Options = {
       width: this.clientWidth,
       height: 260,
-      scales: { y: { range: (_, least, most) => widenRange(least, most) } },
+      scales: {
+        x: { range: (_, first, last) => [Math.min(first, last - LEAST_SECONDS), last] },
+        y: { range: (_, least, most) => widenRange(least, most) },
+      },
       axes: [
         { ...axis, space: 90, values: (_, ticks, __, ___, step) => ticks.map((at) => shortTime(at, step)) },
         {
           ...axis,
           size: (_, labels) => 20 + 7 * Math.max(8, ...(labels ?? []).map(({ length }) => length)),
-          values: (_, ticks) => ticks.map(rhythm),
+          values: (_, ticks) => ticks.map(this.#format),
         },
       ],
-      series: [{}, ...strokes.map((stroke) => ({ stroke, width: 1.5, points: { show: false } }))],
+      series: [{}, ...strokes.map((stroke) => ({ stroke, width: 1.5, points: { show: this.isLevel, fill: stroke } }))],
       legend: { show: false },
       cursor: { show: false },
       hooks: { draw: [(plot) => shadeEvents(plot, this.#events.value?.events ?? [], color)] },
@@ -138,13 +154,13 @@ function markGaps(trace: Line['trace'], slotMs: number): Line['trace'] {
 }
 
 function widenRange(least: number, most: number): [number, number] {
-  const margin = Math.max(0.1 * (most - least), (LEAST_SPAN * most) / 2)
+  const margin = Math.max(0.1 * (most - least), (LEAST_SPAN * Math.abs(most)) / 2) || 1
   return [least - margin, most + margin]
 }
 
-function describeRange({ trace }: Line): string {
+function describeRange({ trace }: Line, format: (value: number) => string): string {
   const known = trace.flatMap(([, hz]) => hz ?? [])
-  return known.length === 0 ? t('no data') : `${rhythm(Math.min(...known))} – ${rhythm(Math.max(...known))}`
+  return known.length === 0 ? t('no data') : `${format(Math.min(...known))} – ${format(Math.max(...known))}`
 }
 
 function shadeEvents(plot: uPlot, events: readonly SignedEvent[], colour: string): void {
@@ -160,4 +176,4 @@ function shadeEvents(plot: uPlot, events: readonly SignedEvent[], colour: string
   ctx.restore()
 }
 
-customElements.define('frequency-plot', FrequencyPlot)
+customElements.define('signal-plot', SignalPlot)

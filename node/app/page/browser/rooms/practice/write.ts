@@ -1,0 +1,64 @@
+import { html, nothing, type TemplateResult } from 'lit'
+import { breathText, parseBreath } from '../../../../../sensing/glyphs/breath.ts'
+import type { addGlyph, GlyphDocument } from '../../../../../sensing/glyphs/routes.ts'
+import type { GlyphDraft } from '../../../../../sensing/glyphs/schema.ts'
+import type { Field } from '../../action.ts'
+import { ApiError, post } from '../../api.ts'
+import { FormDialog } from '../../form-dialog.ts'
+import { t } from '../../words.ts'
+
+/** Writes a new glyph, or the next version of one. */
+export class GlyphDialog extends FormDialog {
+  readonly #before: GlyphDocument | undefined
+  readonly #saved: (cid: string) => void
+
+  constructor(before: GlyphDocument | undefined, saved: (cid: string) => void) {
+    super()
+    this.#before = before
+    this.#saved = saved
+  }
+
+  heading = (): string => (this.#before === undefined ? t('Write a glyph') : t('Change {0}', this.#before.glyph.name))
+
+  protected fields(): TemplateResult {
+    const { name, symbol, harmony, breath, frequency, guidance = '' } = this.#before?.glyph ?? {}
+    const text = (key: string, label: string, value = '', example = '') =>
+      html`<label class="field">
+        ${label} <input name=${key} .value=${value} placeholder=${example || nothing} ?required=${key === 'name'} />
+      </label>`
+    return html`<div class="line">${text('name', t('Name'), name)} ${text('symbol', t('Symbol'), symbol, '○')}</div>
+      ${text('breath', t('Seconds in, held, out and at rest'), breath && breathText(breath), '4-7-8')}
+      <div class="line">
+        ${text('harmony', t('Harmony'), harmony, t('calm'))}
+        <label class="field">
+          ${t('Tone in Hz')} <input name="frequency" type="number" step="any" .value=${String(frequency ?? '')} />
+        </label>
+      </div>
+      <label class="field">
+        ${t('Guidance, in Markdown')} <textarea name="guidance" rows="8" .value=${guidance} required></textarea>
+      </label>
+      <p class="quiet">${t('This node signs the glyph, and every member of the mesh can read it.')}</p>`
+  }
+
+  protected async save(field: Field): Promise<void> {
+    const given = (name: string) => field(name).trim() || undefined
+    const breath = parseBreath(given('breath') ?? '')
+    if (breath === undefined && given('breath') !== undefined)
+      throw new ApiError('E_INVALID_INPUT', t('A breath has two to four numbers, such as 5-5 or 4-7-8.'))
+    // The fields that the form lacks stay as they are, such as pictures.
+    const {
+      version: _,
+      previous: _previous,
+      author: _author,
+      signature: _signature,
+      ...kept
+    } = this.#before?.glyph ?? {}
+    const texts = ['name', 'symbol', 'harmony', 'guidance'].map((name) => [name, given(name)])
+    const frequency = given('frequency') && Number(given('frequency'))
+    const glyph = { ...kept, ...Object.fromEntries(texts), breath, frequency } as GlyphDraft
+    const replaces = this.#before && { replaces: this.#before.cid }
+    this.#saved((await post<typeof addGlyph>('/api/v1/glyphs/add', { glyph, ...replaces })).cid)
+  }
+}
+
+customElements.define('glyph-dialog', GlyphDialog)
