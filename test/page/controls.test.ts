@@ -21,7 +21,7 @@ const enter = (name: string) => looking.page.getByRole('navigation', { name: 'Ro
 async function save(): Promise<void> {
   await button('Save').click()
   await looking.page.getByRole('dialog').waitFor({ state: 'detached' })
-  await button('Dismiss').click()
+  await looking.page.locator('.carried', { hasText: 'Saved.' }).getByRole('button').click()
 }
 
 describe('the main paths of the page in Chromium (short)', function () {
@@ -79,6 +79,7 @@ async function files(): Promise<void> {
   await sees('Every node may then delete its copy of note.txt.')
   await button('Unpin').click()
   await sees('note.txt is unpinned.')
+  await button('Dismiss').click()
   await link('notes').click()
   await link('list.txt').waitFor()
   await page.getByLabel('Add files').setInputFiles(stage.path('note.txt'))

@@ -156,11 +156,14 @@ describe('files on the page (short)', function () {
     await looking.page.getByLabel('Filter by name').clear()
   })
 
-  it('open in the browser’s viewer if they are PDFs', async () => {
+  it('are saved if they are PDFs, and never opened with the page’s origin', async () => {
     await link('paper.pdf').click()
-    const href = await link('Open the PDF in a new tab').getAttribute('href')
-    const type = `fetch(${JSON.stringify(href)}).then(({ headers }) => headers.get('content-type'))`
-    assert.equal(await looking.page.evaluate(type), 'application/pdf')
+    const save = link('Save the PDF, and open it from the downloads')
+    const [saved] = await Promise.all([looking.page.waitForEvent('download'), save.click()])
+    assert.equal(saved.suggestedFilename(), 'paper.pdf')
+    const asked = `fetch(${JSON.stringify(await save.getAttribute('href'))})`
+    const disposition = `${asked}.then(({ headers }) => headers.get('content-disposition'))`
+    assert.equal(await looking.page.evaluate(disposition), 'attachment')
     await looking.confirm(button('Unpin…'))
     await sees('paper.pdf is unpinned.')
     await pinned().waitFor()

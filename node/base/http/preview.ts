@@ -34,11 +34,11 @@ const HEADERS = {
   'accept-ranges': 'bytes',
 }
 
-/** Browsers refuse to show a PDF in a sandbox. Their viewers keep it apart from the origin that has served it. */
-const PDF_HEADERS = {
-  ...HEADERS,
-  'content-security-policy': "default-src 'none'; object-src 'self'; style-src 'unsafe-inline'; frame-ancestors 'none'",
-}
+/**
+ * Chromium ignores `sandbox` for a PDF, whose links and forms would then have the page's origin, and with it the right
+ * to use its session. A saved file has neither.
+ */
+const PDF_HEADERS = { ...HEADERS, 'content-disposition': 'attachment' }
 
 export interface PreviewedFile {
   size: number

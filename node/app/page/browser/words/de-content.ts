@@ -83,7 +83,7 @@ export const deContent = {
     'Dies sind strukturierte Daten und keine Datei. Heruntergeladen werden sie als CAR-Archiv.',
   'This page cannot show this kind of file. Download it to open it.':
     'Diese Seite kann diese Art von Datei nicht zeigen. Zum Öffnen herunterladen.',
-  'Open the PDF in a new tab': 'Das PDF in einem neuen Tab öffnen',
+  'Save the PDF, and open it from the downloads': 'Das PDF speichern und aus den Downloads öffnen',
   'Release to put it into the private folder {0}.': 'Loslassen, um es in den privaten Ordner {0} zu legen.',
   'Release to pin it, without encryption.': 'Loslassen, um es unverschlüsselt zu pinnen.',
   'another node’s pin': 'den Pin eines anderen Knotens',

@@ -22,7 +22,9 @@ class ContentView extends Room {
     }
     const { kind, url } = seen
     if (kind === 'pdf')
-      return html`<p class="empty"><a href=${url} target="_blank">${t('Open the PDF in a new tab')}</a></p>`
+      return html`<p class="empty">
+        <a href=${url} download=${this.entry.name}>${t('Save the PDF, and open it from the downloads')}</a>
+      </p>`
     if (kind === 'image') return html`<img src=${url} alt=${this.entry.name} @error=${this.#fail} />`
     if (kind === 'audio') return html`<audio src=${url} controls preload="metadata" @error=${this.#fail}></audio>`
     return html`<video src=${url} controls preload="metadata" @error=${this.#fail}></video>`
