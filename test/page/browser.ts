@@ -19,7 +19,7 @@ const PICTURES = fileURLToPath(new URL('../../.kairos/page/', import.meta.url))
 const SIZES = { phone: [390, 844], laptop: [1280, 800], wide: [2560, 1440] } as const
 
 /** A busy machine must not fail a test. */
-const TIMEOUT_MS = 20_000
+const TIMEOUT_MS = 90_000
 
 /** The browser also tells of each refusal, which the room shows, that Linux is new to Bluetooth, and that it draws 3D without a GPU. */
 const NO_FAULTS =

@@ -109,6 +109,16 @@ describe('the folders on the page', () => {
     await page.getByText('This takes away writing').waitFor()
     await page.locator('confirm-dialog button.danger').click()
     await page.getByRole('row', { name: 'beta only reads' }).waitFor()
+    const reader = await Looking.at(
+      `${(await mesh.stage.did('beta', ['ui', '--no-open'])).trim()}/content/folder/photos`,
+    )
+    try {
+      await reader.page.getByRole('link', { name: 'note.txt', exact: true }).waitFor()
+      await reader.page.getByLabel('Add files').waitFor({ state: 'detached' })
+      assert.equal(await reader.page.getByRole('button', { name: /^(Delete |Share…)/ }).count(), 0)
+    } finally {
+      await reader.close()
+    }
     await looking.confirm(button('Unshare with beta'))
     await page.getByText('The folder is no longer shared with beta.').waitFor()
     await page.keyboard.press('Escape')

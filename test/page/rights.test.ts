@@ -22,7 +22,7 @@ describe('what the page offers to whom', function () {
     await looking.page.goto(`${(await did(node, 'ui', '--no-open', ...flags)).trim()}/${room}`)
   }
   const move = (by: string, name: string) =>
-    did(by, 'validator', 'move', 'resolution', mesh.stage.path('terms.md'), '--name', name, '--share', 'mesh')
+    did(by, 'validator', 'move', 'resolution', mesh.stage.path('terms.md'), '--name', name)
 
   before(async () => {
     mesh = await Operators.open()

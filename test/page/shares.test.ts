@@ -27,7 +27,7 @@ describe('what leaves the cell, on the page', () => {
     const rowOf = (hasText: string) => page.locator('share-list tr', { hasText })
     await page.getByRole('link', { name: 'Content', exact: true }).click()
     await page.getByText('What leaves this cell').click()
-    await rowOf('site').getByText('--no-public').scrollIntoViewIfNeeded()
+    await rowOf('site').getByRole('button', { name: 'End the share' }).scrollIntoViewIfNeeded()
     expect(await rowOf('diary').count()).to.equal(0)
     await looking.inspect('shares', ['phone', 'laptop'])
     await looking.confirm(rowOf('survey').getByRole('button', { name: 'End the share' }))

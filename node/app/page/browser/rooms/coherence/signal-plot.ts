@@ -120,7 +120,7 @@ class SignalPlot extends PlotElement {
       width: this.clientWidth,
       height: 260,
       scales: {
-        x: { range: (_, first, last) => [Math.min(first, last - LEAST_SECONDS), last] },
+        x: { range: ({ data: [times] }) => [Math.min(times[0]!, times.at(-1)! - LEAST_SECONDS), times.at(-1)!] },
         y: { range: (_, least, most) => widenRange(least, most) },
       },
       axes: [

@@ -1,4 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import type { addPin } from '../../../../../files/pins/routes.ts'
 import type { endShare, listShares, ShareRow } from '../../../../../mesh/shares/routes.ts'
 import { get, post } from '../../api.ts'
 import { count, shortCid } from '../../format.ts'
@@ -53,8 +54,12 @@ class ShareList extends Room {
 
   #end({ kind, name, label, audience, end, isRemovable }: ShareRow): TemplateResult {
     if (end === null) return html`<span class="quiet">${t('always shared')}</span>`
-    if (!this.canChange || !isRemovable) return html`<code>${end}</code>`
-    const work = () => post<typeof endShare>('/api/v1/shares/rm', { kind, name })
+    const isPublicPin = kind === 'public' && !name.startsWith('@')
+    if (!this.canChange || !(isRemovable || isPublicPin)) return html`<code>${end}</code>`
+    const work = (): Promise<unknown> =>
+      isPublicPin
+        ? post<typeof addPin>('/api/v1/pins/add', { path: name, public: false, keepExpiry: true })
+        : post<typeof endShare>('/api/v1/shares/rm', { kind, name })
     const loss = t('{0} can then no longer be read by: {1}.', label ?? name, audience.join(', '))
     const options = { ask: { loss, verb: t('End the share') }, done: () => t('The share has ended.'), class: 'link' }
     return this.#ending.button(t('End the share'), work, options)

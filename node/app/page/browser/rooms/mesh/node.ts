@@ -35,13 +35,15 @@ export default class NodeDialog extends Dialog {
   content(): TemplateResult {
     const { node, member, isOwn } = this.facts
     if (node === undefined) return html`<p>${t('{0} is no longer in the mesh.', this.name)}</p>`
+    // The last report of a member that has stopped is still fresh for a while.
+    const sync = member === undefined || node.isConnected ? node.sync : undefined
     const rows: [string, unknown][] = [
       [t('Role'), node.role],
       [t('Operator'), node.cell],
       [t('Version'), node.version ?? t('not known')],
       [t('Connection'), connectionOf(node)],
       [t('Reachability'), reachabilityOf(node)],
-      ['T_sync', node.sync ? `${formatT(node.sync.tSync, LANGUAGE)}, ${describeRow(node.sync, LANGUAGE)}` : '-'],
+      ['T_sync', sync ? `${formatT(sync.tSync, LANGUAGE)}, ${describeRow(sync, LANGUAGE)}` : '-'],
       [t('Peer id'), html`<code>${node.peerId}</code>`],
     ]
     if (node.allow !== undefined)
