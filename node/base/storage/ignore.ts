@@ -1,6 +1,5 @@
-import { decoderFor } from '../text/decode.ts'
-
 /** Rules in the syntax of `.gitignore`, for folders and `add`. A phone reads them too, so this file imports nothing of Node. */
+import { decoderFor } from '../text/decode.ts'
 
 export const IGNORE_FILE = '.kairosignore'
 export const MAX_RULE_COPIES = 16

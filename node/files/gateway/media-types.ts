@@ -10,7 +10,7 @@ export const BYTES = 'application/octet-stream'
 const PAGE = 'text/html'
 
 /** The registry of types gives these endings to other formats, such as video, so the content decides. */
-const SOURCE_NAME = /\.([cm]?ts|rs|sh|sql|toml)$/i
+const SOURCE_NAME = /\.([cm]?ts|org|rs|sql|toml)$/i
 
 /** One item that may precede the first element: a processing instruction, a comment or a document type. */
 const PROLOGUE_ITEM = /\s*(?:<\?.*?\?>|<!--.*?-->|<!doctype[^>[]*(?:\[.*?\]\s*)?>)/isy
@@ -25,8 +25,9 @@ const ROOT_ELEMENTS: ReadonlyMap<string, string> = new Map([
 export const SNIFFED_BYTES = 3072
 
 export function typeByName(name: string): string | undefined {
-  const type = /\.\w+$/.test(name) && !SOURCE_NAME.test(name) ? mime.getType(name) : null
-  if (type === null || type === BYTES) return undefined
+  const type = /\.\w+$/.test(name) && !SOURCE_NAME.test(name) ? mime.getType(name.replace(/\.cjs$/i, '.js')) : null
+  // Browsers would only download a file of an unregistered type, even if it is text.
+  if (type === null || type === BYTES || /\/x-/.test(type)) return undefined
   return /^text\//.test(type) && type !== PAGE ? utf8(type) : type
 }
 

@@ -25,6 +25,11 @@ describe('the content type of a file', () => {
       expect(await typeOf(page), page).to.equal('text/html')
   })
 
+  it('is left to the content for source code, except for what a browser runs', () => {
+    for (const name of ['a.ts', 'a.sh', 'a.c', 'html']) expect(typeByName(name), name).to.equal(undefined)
+    for (const name of ['a.js', 'a.cjs']) expect(typeByName(name)).to.equal('text/javascript; charset=utf-8')
+  })
+
   for (const [what, content, type] of [
     ['XML with an encoding', '<?xml version="1.0" encoding="ISO-8859-1"?><a>\xe9</a>', 'text/xml; charset=ISO-8859-1'],
     ['XML with a forged encoding', '<?xml version="1.0" encoding="a\r\nb: c"?><a/>', 'text/xml; charset=utf-8'],
