@@ -27,8 +27,8 @@ export const SNIFFED_BYTES = 3072
 export function typeByName(name: string): string | undefined {
   const type = /\.\w+$/.test(name) && !SOURCE_NAME.test(name) ? mime.getType(name.replace(/\.cjs$/i, '.js')) : null
   // Browsers would only download a file of an unregistered type, even if it is text.
-  if (type === null || type === BYTES || /\/x-/.test(type)) return undefined
-  return /^text\//.test(type) && type !== PAGE ? utf8(type) : type
+  if (type === null || type === BYTES || type.includes('/x-')) return undefined
+  return type.startsWith('text/') && type !== PAGE ? utf8(type) : type
 }
 
 /** @param start - the first `SNIFFED_BYTES` of a file */
@@ -40,7 +40,7 @@ export async function typeByContent(start: Buffer): Promise<string> {
   const markup = markupType(text)
   if (markup !== undefined) return markup
   // Some signatures are only two letters, with which a text may begin too.
-  if (start.some((byte) => byte < 9) || /^%PDF-/.test(text)) {
+  if (start.some((byte) => byte < 9) || text.startsWith('%PDF-')) {
     const { fileTypeFromBuffer } = await import('file-type')
     return (await fileTypeFromBuffer(start).catch(() => undefined))?.mime ?? BYTES
   }

@@ -1,4 +1,3 @@
-import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { readAtMost } from '../../../protocols/shared/read-bytes.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'

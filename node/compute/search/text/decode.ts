@@ -33,7 +33,7 @@ export function decode(bytes: Buffer): Decoded {
 
 /** `TextDecoder` does not know UTF-32. */
 function decodeAs(encoding: string, bytes: Buffer): string {
-  if (!/^UTF-32/.test(encoding)) return new TextDecoder(encoding).decode(bytes)
+  if (!encoding.startsWith('UTF-32')) return new TextDecoder(encoding).decode(bytes)
   const read = (at: number): number => (encoding === 'UTF-32LE' ? bytes.readUInt32LE(at) : bytes.readUInt32BE(at))
   let text = ''
   for (let at = 0; at < bytes.length; at += 4) text += String.fromCodePoint(read(at))

@@ -85,6 +85,8 @@ export class TableReader {
   readonly #times: TimeReader
   readonly #sentinels: Sentinels[] = []
   #encoding = 'UTF-8'
+  /** The error for the first line that is not UTF-8. It explains a header that cannot be used. */
+  #notUtf8: unknown
   /** number of the last line */
   #line = 0
   /** rows that wait until it is known how to read them */
@@ -126,14 +128,9 @@ export class TableReader {
 
   take({ bytes, isCut, isWide }: LineBytes): void {
     if (isWide) this.#encoding = 'UTF-16'
-    // Noise on a sensor's line spoils only its own cells, but an import would keep the misread names.
-    const mustCheck = (this.#options.onBadSample !== 'invalid' || this.#options.keepsTimes) && !isUtf8(bytes)
+    const mustCheck = !isUtf8(bytes)
     for (let from = 0, to = 0; from < bytes.length; from = to + 1) {
-      if (mustCheck && !(isCut && from === 0) && !isUtf8(bytes.subarray(from, bytes.indexOf(LF, from))))
-        throw placedAt(
-          this.#line + 1,
-          new CodedError('E_INPUT_SYNTAX', 'the text is not UTF-8', { hint: SAVE_AS_UTF8 }),
-        )
+      if (mustCheck && !(isCut && from === 0)) this.#checkEncoding(bytes.subarray(from, bytes.indexOf(LF, from)))
       to = isCut && from === 0 ? -1 : this.#plain(bytes, from)
       if (to >= 0) continue
       to = bytes.indexOf(LF, from)
@@ -149,6 +146,14 @@ export class TableReader {
         hint: 'sort it so that the oldest row comes first',
       })
     if (this.#count >= this.#checkAt) this.#warnOfSentinels()
+  }
+
+  /** Noise on a sensor's line spoils only its own cells, but an import would keep the misread names. */
+  #checkEncoding(line: Buffer): void {
+    if (this.#notUtf8 !== undefined || isUtf8(line)) return
+    const error = new CodedError('E_INPUT_SYNTAX', 'the text is not UTF-8', { hint: SAVE_AS_UTF8 })
+    this.#notUtf8 = placedAt(this.#line + 1, error)
+    if (this.#options.onBadSample !== 'invalid' || this.#options.keepsTimes) throw this.#notUtf8
   }
 
   /** Reads a plain row in place. @returns the end of its line; -1 if the row is not plain */
@@ -267,7 +272,7 @@ export class TableReader {
     } catch (error) {
       const hasWholeRow = rows.slice(1).some(({ text }) => text !== undefined)
       const text = hasWholeRow ? this.#options.header?.recall() : undefined
-      if (text === undefined) throw error
+      if (text === undefined) throw this.#notUtf8 ?? error
       rows[0] = { line: rows[0]!.line, text }
       return findFormat(rows, this.#options, this.#numbers, isAll)
     }

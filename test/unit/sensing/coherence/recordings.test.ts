@@ -61,6 +61,7 @@ describe('coherence: recordings as people save them', () => {
     const refusal = (bytes: Buffer) => analyzed(bytes).catch(({ message }: Error) => message)
     const text = 'time,value,note\n1,2,\n2,3,20 °C\n'
     expect(await refusal(Buffer.from(text, 'latin1'))).to.equal('line 3: the text is not UTF-8')
+    expect(await refusal(Buffer.from('time,°C\n1,2\n', 'latin1'))).to.equal('line 1: the text is not UTF-8')
     expect(await refusal(Buffer.from(text, 'utf16le'))).to.include('UTF-16 without a byte order mark')
   })
 
