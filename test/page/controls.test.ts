@@ -79,7 +79,7 @@ async function files(): Promise<void> {
   await sees('Every node may then delete its copy of note.txt.')
   await button('Unpin').click()
   await sees('note.txt is unpinned.')
-  await button('Dismiss').click()
+  await button('Dismiss').first().click()
   await link('notes').click()
   await link('list.txt').waitFor()
   await page.getByLabel('Add files').setInputFiles(stage.path('note.txt'))

@@ -4,7 +4,7 @@ import type { SignalComparison, SignalSite } from '../../../../../sensing/signal
 import { lagText } from '../../../../../sensing/signals/text.ts'
 import { decimal, measure, rhythm } from '../../format.ts'
 import { inPageWords } from '../../refusals.ts'
-import { sentence, withCommands } from '../../room.ts'
+import { sentence, withCommands } from '../../problem.ts'
 import { tableOf } from '../../table.ts'
 import { locale, t } from '../../words.ts'
 
