@@ -11,7 +11,7 @@ describe('the numbers of the page', () => {
       { degrees: 31.24, errorDegrees: 0.4, ms: 1730 },
       { degrees: -0.01, errorDegrees: 3.2, ms: -0.01 },
     ]
-    const sites = lags.map((lag) => ({ name: 'a', lag, inStep: 1, state: 'running' }))
+    const sites = lags.map((lag) => ({ name: 'a', value: 1, lag, inStep: 1, state: 'running' }))
     const signal = { name: 'mains', kind: 'rhythm', together: null, reference: 'a', frequencyHz: null, sites }
     // The page chooses its language when it loads, so this needs a process of its own.
     const script = `Object.defineProperty(navigator, 'languages', { value: ['de'] })
