@@ -1,4 +1,5 @@
 // A drive may be mounted after the service manager has started its node.
+import type { Config } from '../config/schema.ts'
 import { existsSync, lstatSync } from 'node:fs'
 import { join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -39,6 +40,11 @@ export async function loadSurvey(paths: Paths, env: NodeJS.ProcessEnv): Promise<
 /** Call this before a command opens the stores of a stopped node. @throws {CodedError} as `refuseStoreFaults` */
 export async function requireDrives(paths: Paths, env: NodeJS.ProcessEnv): Promise<void> {
   refuseStoreFaults(findStoreFaults(await loadSurvey(paths, env)))
+}
+
+/** Like `requireDrives`, for a caller that has read the configuration. */
+export async function requireDrivesOf(paths: Paths, config: Config): Promise<void> {
+  refuseStoreFaults(findStoreFaults(await prepareSurvey(applyConfiguredPaths(paths, config), config.node.role)))
 }
 
 /** Says which directory the node must wait for, if any. */

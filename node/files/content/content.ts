@@ -1,3 +1,14 @@
+/**
+ * Content is a store of blocks by their hash, and four things around it.
+ *
+ * 1. `add` cuts files into blocks (`add.ts`), and stores each under a lease.
+ * 2. A lease or a local pin (`pins/`) keeps a block. A collection of garbage may delete any other.
+ * 3. `cat`, `walk`, `ls` and `stat` follow the links from a root. They read each block through the fetcher (`fetch/`), which
+ *    takes it from the store, or else from a peer and checks its hash.
+ * 4. The block service and bitswap give blocks to the peers that may read them.
+ *
+ * What should be pinned is decided elsewhere, in `node/files/pins`.
+ */
 import type { PeerId } from '@libp2p/interface'
 import { NamespaceDatastore } from 'datastore-core'
 import { Key } from 'interface-datastore'

@@ -1,18 +1,15 @@
+/**
+ * A pin goes through four steps, and `NodePins` connects them.
+ *
+ * 1. The cell agrees on the pin and on its holders (`pinset.ts`).
+ * 2. Each member sees the change (`#changed`), and compares what it should hold with what it holds (`reconciler.ts`).
+ * 3. The member fetches what it lacks, and lets go of what it no longer has to hold (`tracker/`).
+ * 4. The leader watches the holders (`status.ts`), and moves the copies of those that are lost (`repairer.ts`).
+ *
+ * Every step starts from the agreed pinset and from the disk, so a node that has crashed simply runs them again.
+ */
 import { CID } from 'multiformats/cid'
-import {
-  hasNoRoom,
-  isDraining,
-  isQuarantined,
-  pinCount,
-  pinOf,
-  pinsHeldBy,
-  allocate,
-  defaultReplication,
-  replicationOf,
-  seats,
-  type AgreedPin,
-  type Tree,
-} from '../../../consensus/cell-state/index.ts'
+import { isDraining, pinCount, pinOf, pinsHeldBy, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/index.ts'
 import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../../base/host/scheduler.ts'
@@ -41,6 +38,7 @@ import { namesOf } from './documents.ts'
 import { drainAndLeave, type Drain, type DrainInit } from './drain.ts'
 import { expirePins, SpaceReporter } from './periodic-tasks.ts'
 import { cellHealth, summaryOf, trackedHealth, type PinHealth } from './health.ts'
+import { placementOf } from './placement.ts'
 import { Reconciler, Recovery, type Recovering } from './reconciler.ts'
 import { StatusPages, Observer, type StatusFilter } from './status.ts'
 import type { PinCell, PinContent, PinMesh, Proofs } from './ports.ts'
@@ -448,30 +446,6 @@ export class NodePins implements PinOperations, Service {
     this.#observer.noteAbsences()
     await this.#repairer.step(signal)
   }
-}
-
-/**
- * Returns the members that would get a copy of new content now, by the cell's rules. This node comes first: it has the
- * bytes. Unless the user names holders, members that are away, in quarantine or without room are left out if the others
- * can hold the minimum.
- */
-function placementOf(
-  tree: Tree,
-  options: PinOptions,
-  mesh: Pick<PinMesh, 'self' | 'peerIdOf' | 'isConnected'>,
-): string[] {
-  const able = seats(tree).filter(({ draining }) => !draining)
-  const asked = { min: options.replicationMin, max: options.replicationMax }
-  const wanted = options.allocations?.map((member) => mesh.peerIdOf(member)) ?? [mesh.self]
-  const seatOf = (peerId: string): number[] => able.filter((one) => one.peerId === peerId).map(({ seat }) => seat)
-  const preferred = wanted.flatMap(seatOf)
-  const rules = { ...replicationOf(asked, defaultReplication(able)), cid: '', preferred, kept: [] }
-  const present = able.filter(
-    ({ peerId }) =>
-      (peerId === mesh.self || mesh.isConnected(peerId)) && !isQuarantined(tree, peerId) && !hasNoRoom(tree, peerId),
-  )
-  const chosen = allocate(options.allocations === undefined ? present : able, rules) ?? allocate(able, rules) ?? []
-  return able.filter(({ seat }) => chosen.includes(seat)).map(({ peerId }) => peerId)
 }
 
 /** The cell as far as this node has applied it: `read` does not ask a majority for what is newer. */

@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { pins, seats, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
-import { traverse, linksOf, pipelined, type GetBlock } from '../../files/content/index.ts'
+import { isInline, traverse, linksOf, pipelined, type GetBlock } from '../../files/content/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Summary } from './archive.ts'
 import type { Row } from './frames.ts'
@@ -78,9 +78,14 @@ async function* heldBlocks(
   root: CID,
   written: Set<string>,
 ): AsyncGenerator<Block, boolean> {
-  let isWhole = (await content.local.get(root))?.state === 'pinned'
+  const held = await content.local.get(root)
+  let isWhole = held?.state === 'pinned'
+  // Opening the list of a pin's blocks costs more than reading a small file.
+  const isOneBlock = isWhole && held?.blocks === 1 && !isInline(root)
   for (let after: Uint8Array | undefined; ;) {
-    const page = await content.local.blocksOf(root, { limit: PAGE_BLOCKS, ...(after && { after }) })
+    const page = isOneBlock
+      ? [root]
+      : await content.local.blocksOf(root, { limit: PAGE_BLOCKS, ...(after && { after }) })
     const wanted = page.filter((cid) => !written.has(nameOf(cid)))
     // A restore checks the hashes, so the checksums are enough to find damage here.
     const read = async (cid: CID) => ({ cid, bytes: await content.stored(cid, 'checksum', { isForSending }) })

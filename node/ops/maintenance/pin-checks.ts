@@ -2,8 +2,8 @@ import { countCopies, holdsAll } from '../../files/pins/index.ts'
 import type { Source } from './source.ts'
 import { cellFault, type Survey } from './survey.ts'
 
-/** Up to this many pins, the holders are asked about each one. */
-const ALWAYS_ASKED = 1000
+/** Up to this many pins, the holders are asked about each one. The higher limit applies before a member is stopped. */
+const ALWAYS_ASKED = { forAll: 100, forOne: 1000 }
 const PAGE = 500
 
 interface Copies {
@@ -56,7 +56,7 @@ export async function pinsOnlyAt(source: Source, found: Survey, peerId: string) 
 }
 
 async function* copiesOf(source: Source, found: Survey, filter: { allocatedTo?: string }): AsyncGenerator<Copies> {
-  const settled = settledMembers(found)
+  const settled = settledMembers(found, ALWAYS_ASKED[filter.allocatedTo === undefined ? 'forAll' : 'forOne'])
   // The copy of a member that sleeps may be away at any time, so it counts only when that member is asked about.
   const sleepers = found.members.filter(({ peerId, sleeps }) => sleeps && peerId !== filter.allocatedTo)
   const counts = (peerId: string): boolean => !sleepers.some((one) => one.peerId === peerId)
@@ -75,13 +75,13 @@ async function* copiesOf(source: Source, found: Survey, filter: { allocatedTo?: 
  * Asking about each pin of a large pinset takes minutes. A member that is caught up and has no work left holds all that
  * is allocated to it, so the allocations are enough if that is true of every member that answers.
  */
-function settledMembers(found: Survey): Set<string> | undefined {
+function settledMembers(found: Survey, alwaysAsked: number): Set<string> | undefined {
   const running = found.nodes.filter(({ cell, status }) => cell === found.ownCell && status !== undefined)
   const areSettled = running.every((node) => {
     const { pins } = node.status!
     const copies = found.members.find(({ peerId }) => peerId === node.peerId)?.copies ?? Infinity
     const isDone = pins !== null && holdsAll(pins, copies)
-    return isDone && (pins.agreed ?? 0) > ALWAYS_ASKED && cellFault(found, node) === undefined
+    return isDone && (pins.agreed ?? 0) > alwaysAsked && cellFault(found, node) === undefined
   })
   return areSettled ? new Set(running.map(({ peerId }) => peerId)) : undefined
 }

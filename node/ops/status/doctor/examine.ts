@@ -5,11 +5,12 @@ import { runDoctor } from '../routes.ts'
 import { createServer } from 'node:net'
 import { CodedError, codeOf, isCase, messageOf } from '../../../../protocols/shared/errors.ts'
 import { checkConfig, raiseSourceValues } from '../../../sensing/coherence/index.ts'
+import type { LoadedConfig } from '../../../base/config/load.ts'
 import { loadConfig } from '../../../base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths, type Paths } from '../../../base/config/paths.ts'
 import type { Config } from '../../../base/config/schema.ts'
 import { checkConfiguredAddresses, requireMembership } from '../../../mesh/membership/index.ts'
-import { requireDrives } from '../../../base/host/drives.ts'
+import { requireDrivesOf } from '../../../base/host/drives.ts'
 import { asUnknown, bad, LEAST_FREE_BYTES, type Finding } from '../../../base/host/findings.ts'
 import { ensureDirectory, readSecretFile } from '../../../base/storage/files.ts'
 import { NO_NODE_REMEDY } from '../../../base/storage/key-file.ts'
@@ -45,7 +46,7 @@ export async function examine(io: Io, onIncidents: (incidents: Finding[]) => voi
   if (running === undefined && io.flags.api === undefined) {
     const { checkStores } = await import('./stores.ts')
     // Without its drive the stores cannot be judged, and the node should not be started.
-    if (await checkDrives(paths, io.env).catch(Boolean)) return Promise.all(local)
+    if (await checkDrives(paths, config).catch(Boolean)) return Promise.all(local)
     if (config !== undefined) local.push(checked('API port', () => checkPort(config)))
     return [
       ...(await Promise.all(local)),
@@ -64,13 +65,20 @@ export function examineOwnFiles(paths: Paths): Promise<Finding[]> {
 }
 
 function checkFiles(paths: Paths, env: NodeJS.ProcessEnv): Promise<Finding>[] {
+  const loaded = loadConfig({ path: paths.config, env })
   return [
-    checked('configuration', () => checkConfiguration(paths, env)),
+    checked('configuration', async () => checkConfiguration(paths, await loaded)),
     checked('directory', () => checkDirectory(paths)),
     checked('key', () => checkKey(paths)),
     checked('mesh', async () => `member of ${(await requireMembership(paths)).genesis.name}`),
     checked('disk', async () => {
-      await checkDrives(paths, env)
+      await checkDrives(
+        paths,
+        await loaded.then(
+          ({ config }) => config,
+          () => undefined,
+        ),
+      )
       return checkDisk(paths)
     }),
   ]
@@ -85,10 +93,12 @@ function checkService(io: Io): Promise<Finding> {
 }
 
 /** An invalid configuration has a finding of its own. */
-function checkDrives(paths: Paths, env: NodeJS.ProcessEnv): Promise<void> {
-  return requireDrives(paths, env).catch((error: unknown) => {
+async function checkDrives(paths: Paths, config: Config | undefined): Promise<void> {
+  try {
+    if (config !== undefined) await requireDrivesOf(paths, config)
+  } catch (error) {
     if (isCase(error, 'missing-store') || codeOf(error) === 'E_STORAGE_UNWRITABLE') throw error
-  })
+  }
 }
 
 function checkToken(paths: Paths, isRead: boolean): Promise<Finding> {
@@ -116,8 +126,8 @@ function badNews(check: string, error: unknown): Finding {
   )
 }
 
-async function checkConfiguration(paths: Paths, env: NodeJS.ProcessEnv): Promise<string> {
-  const { config, raised } = raiseSourceValues(await loadConfig({ path: paths.config, env }))
+function checkConfiguration(paths: Paths, loaded: LoadedConfig): string {
+  const { config, raised } = raiseSourceValues(loaded)
   checkConfig(config)
   return [`${paths.config} is valid`, ...raised].join('; ')
 }
