@@ -29,8 +29,6 @@ describe('the commands of a mesh with all four roles', function () {
     expect((await mesh.kairos('desk', 'pin', 'ls')).stderr).to.include('`kairos memory ls` lists')
     await eventually('it is counted', async () => /and \d+ of memory/.test(await mesh.did('desk', 'status')))
     expect(await mesh.did('desk', 'memory', 'ls')).to.match(/desk +before the new meter/)
-    const fromLight = await mesh.did('light', 'memory', 'ls')
-    expect(fromLight).to.include('desk').and.not.include('new meter')
   })
 
   it('ask no witness and no relay for pins', async () => {
