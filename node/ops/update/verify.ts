@@ -134,11 +134,14 @@ class BlockFetcher implements Fetcher {
 
   async downloadBytes(url: string, maxBytes: number): Promise<Buffer> {
     const path = new URL(url).pathname.slice(1)
-    const bytes = await readUpTo(this.#read(path), maxBytes).catch((error: unknown) => {
+    let bytes: Buffer
+    try {
+      bytes = await readUpTo(this.#read(path), maxBytes)
+    } catch (error) {
       if (!NOT_IN_RELEASE.test(codeOf(error))) throw (this.failure = error)
       this.missing = path
       throw new DownloadHTTPError(NOT_FOUND, 404)
-    })
+    }
     if (bytes.length > maxBytes) throw new Error(`it was altered (${path} is too long)`)
     return bytes
   }
