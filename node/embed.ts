@@ -1,60 +1,14 @@
-// What `kairos up` does, for a node that runs in the caller's process.
-import { Readable, Writable } from 'node:stream'
-import { meshIdOf, parseTicket, routesOf } from '../protocols/admission/index.ts'
-import { CodedError } from '../protocols/shared/errors.ts'
-// oxlint-disable-next-line import/no-unassigned-import -- it registers the features
-import './features.ts'
-import { KairosNode } from './app/library/node/kairos-node.ts'
-import type { InviteOptions } from './app/library/node/types.ts'
-import { startQuietly } from './app/start/start-quietly.ts'
-import { createIo, type Io } from './base/cli/io.ts'
-import { atWorkplace } from './base/cli/workplace.ts'
-import { loadConfig, writeConfig } from './base/config/node-config.ts'
-import { applyConfiguredPaths, resolvePaths } from './base/config/paths.ts'
-import { requireNodeVersion } from './base/host/node-version.ts'
-import { requireOwner } from './base/system/owner.ts'
-import { createLog, type NodeLog } from './base/telemetry/log.ts'
-import { setUp, type SetUpFlags } from './mesh/membership/cli/set-up.ts'
-import { readMembership } from './mesh/membership/files.ts'
-import { ticketIn } from './mesh/membership/invitation.ts'
-import { areProfiles, PROFILE_NAMES, type Profile } from './mesh/membership/profiles.ts'
-import { awaitReady } from './ops/admin/bring-up.ts'
+// These three functions load their code on first use, because a program that only calls `startNode` needs none of it.
+import type { KairosNode } from './app/library/node/kairos-node.ts'
+import type { FoundOptions, InvitedOptions, JoinOptions, OpenOptions } from './app/library/node/options.ts'
 
-export interface OpenOptions {
-  /** The node's directory. Each node needs its own, and `kairos --path` reaches the node through it. */
-  path: string
-  /** Values by dotted key, such as `{ 'api.port': 4000 }`. They are stored, as by `kairos config set`. */
-  config?: Readonly<Record<string, string | number | boolean>> | undefined
-  /** A log from `createLog`. By default, only errors are written to stderr. */
-  log?: NodeLog | undefined
-  /** Returns the passphrase of the node key. It is called only if the key is sealed with one. */
-  passphrase?: (() => Promise<string>) | undefined
-  /** Cancels the joining and the wait until the node is ready. It has no effect afterwards. */
-  signal?: AbortSignal | undefined
-}
-
-export interface JoinOptions extends OpenOptions {
-  /** The name of the node. The default is the name of the machine. */
-  name?: string | undefined
-  /** `test` takes free ports on loopback, `local` stays on loopback, and `small` saves memory. */
-  profile?: Profile | readonly Profile[] | undefined
-  /** The multiaddrs to listen on. The default is the first free port from 18789 on. */
-  listen?: readonly string[] | undefined
-}
-
-export interface InvitedOptions extends JoinOptions {
-  /** What the inviting node gives a new node, such as `{ role: 'light' }` or `{ operator: 'beta' }`. */
-  invite?: InviteOptions | undefined
-}
-
-export interface FoundOptions extends JoinOptions {
-  /** The name of the first cell. */
-  cell?: string | undefined
-}
+let loading: Promise<typeof import('./app/start/embedded.ts')> | undefined
+/** One promise serves all calls, so that nodes start in the order of their calls. */
+const load = (): NonNullable<typeof loading> => (loading ??= import('./app/start/embedded.ts'))
 
 /** Founds a mesh with a full node, and starts it. If the directory has its node already, that one is started. */
-export function foundMesh(options: FoundOptions): Promise<KairosNode> {
-  return bringUp(options, (io) => setUp(io, undefined, flagsOf(options), []))
+export async function foundMesh(options: FoundOptions): Promise<KairosNode> {
+  return (await load()).foundMesh(options)
 }
 
 /**
@@ -65,91 +19,10 @@ export function joinMesh(ticket: string, options: JoinOptions): Promise<KairosNo
 /** Joins through a node of this program, which makes a ticket only if the directory has no node yet. */
 export function joinMesh(inviter: KairosNode, options: InvitedOptions): Promise<KairosNode>
 export async function joinMesh(ticket: string | KairosNode, options: InvitedOptions): Promise<KairosNode> {
-  if (ticket instanceof KairosNode) return bringUp(options, (io) => setUpThrough(io, ticket, options), ticket.addresses)
-  if (typeof ticket !== 'string')
-    throw new CodedError('E_USAGE', 'joinMesh needs a ticket as its first argument', {
-      hint: 'give the text from `await node.invite()` or from `kairos invite -q`',
-    })
-  // A text that is no ticket must leave no directory behind.
-  const addresses = routesOf(parseTicket(ticketIn(ticket)))
-  return bringUp(options, (io) => setUp(io, ticket, flagsOf(options), []), addresses)
-}
-
-async function setUpThrough(io: Io, inviter: KairosNode, options: InvitedOptions): ReturnType<typeof setUp> {
-  const files = await readMembership(resolvePaths({ path: options.path }))
-  const isMember = files !== undefined && meshIdOf(files.genesis) === inviter.meshId
-  return setUp(io, isMember ? undefined : await inviter.invite(options.invite), flagsOf(options), [])
+  return (await load()).joinMesh(ticket, options)
 }
 
 /** Starts the node that a directory has already, in place of `kairos run`. */
-export function openNode(options: OpenOptions): Promise<KairosNode> {
-  return bringUp(options, async () => undefined)
-}
-
-/** A new node chooses free ports, so the node before it must be listening on its own by then. */
-let lastStart: Promise<unknown> = Promise.resolve()
-
-async function bringUp(
-  options: OpenOptions,
-  prepare: (io: Io) => ReturnType<typeof setUp>,
-  addresses: string[] = [],
-): Promise<KairosNode> {
-  requireNodeVersion(process.versions.node)
-  if (typeof options?.path !== 'string' || options.path === '')
-    throw new CodedError('E_USAGE', 'a node needs a directory', { hint: "give one, as in { path: './node' }" })
-  const { log = createLog({ level: 'error', format: 'terminal' }), passphrase } = options
-  const io = createQuietIo(options, log)
-  const starting = lastStart.then(async () => {
-    io.signal.throwIfAborted()
-    await configure(io, options)
-    return { made: await prepare(io), running: await startQuietly(io, { log, ...(passphrase && { passphrase }) }) }
-  })
-  lastStart = starting.catch(() => undefined)
-  const { made, running } = await starting
-  try {
-    // An existing node may need a voter that the program starts only after it.
-    if (made !== undefined && made.outcome !== 'existing') await awaitReady(io, () => running.operations.status())
-    // Its peers may listen on other ports than at its last run. An address that has no answer is no reason to fail.
-    else
-      for (const address of addresses)
-        running.operations.connect(address, running.local.api.stopping).catch(() => undefined)
-    return new KairosNode(running)
-  } catch (error) {
-    await running.stop()
-    throw error
-  }
-}
-
-async function configure(io: Io, { path, config = {} }: OpenOptions): Promise<void> {
-  const paths = resolvePaths({ path })
-  // A verb of root would become the owner of the directory, but a program must keep its user.
-  requireOwner(paths)
-  const changes = Object.fromEntries(Object.entries(config).map(([key, value]) => [key, value?.toString()]))
-  const loaded = await loadConfig({ path: paths.config, env: io.env, flags: changes })
-  requireOwner(applyConfiguredPaths(paths, loaded.config))
-  if (Object.keys(changes).length > 0) await atWorkplace(io, (place) => writeConfig(place, changes))
-}
-
-function flagsOf({ name, cell, profile, listen }: FoundOptions): SetUpFlags {
-  const profiles = [profile ?? []].flat()
-  if (!areProfiles(profiles))
-    throw new CodedError('E_USAGE', `there is no profile ${profile}`, { hint: `choose from ${PROFILE_NAMES}` })
-  return {
-    ...(name !== undefined && { name }),
-    ...(cell !== undefined && { cell }),
-    ...(profile !== undefined && { profile: profiles }),
-    ...(listen !== undefined && { listen: [listen].flat() }),
-  }
-}
-
-/** The notes of the verbs go to the log, and the program keeps its terminal. */
-function createQuietIo({ path, signal = new AbortController().signal }: OpenOptions, log: NodeLog): Io {
-  const notes = new Writable({
-    write(text: Buffer, _encoding, done) {
-      log.forComponent('kairos:node').info(text.toString().trim())
-      done()
-    },
-  })
-  const streams = { stdin: Readable.from([]), stdout: notes, stderr: notes, env: process.env }
-  return createIo(streams, () => ({ path, progress: false }), signal)
+export async function openNode(options: OpenOptions): Promise<KairosNode> {
+  return (await load()).openNode(options)
 }

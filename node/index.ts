@@ -14,15 +14,8 @@
 // oxlint-disable-next-line import/no-unassigned-import -- it refuses to run from a bundle
 import './app/library/unbundled.ts'
 
-export {
-  foundMesh,
-  joinMesh,
-  openNode,
-  type FoundOptions,
-  type InvitedOptions,
-  type JoinOptions,
-  type OpenOptions,
-} from './embed.ts'
+export { foundMesh, joinMesh, openNode } from './embed.ts'
+export type * from './app/library/node/options.ts'
 export type { KairosNode } from './app/library/node/kairos-node.ts'
 export type { EventType, KairosEvent } from './app/library/node/events.ts'
 export type * from './app/library/node/types.ts'

@@ -35,7 +35,6 @@ export type {
   ContentInit,
   ContentOperations,
   NameResolver,
-  RepoOperations,
 } from './types.ts'
 export { decodeNode, type UnixFsNode } from './unixfs-node.ts'
 export type { HandedFile } from './by-path.ts'

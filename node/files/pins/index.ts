@@ -64,14 +64,9 @@ export {
 } from './routes.ts'
 export {
   keepersParam,
-  markOptions,
-  pinClaim,
-  pinDocument,
   pinExportRow,
-  pinOptions,
   pinStatus,
   pinSummary,
-  replicationOrder,
   type AddPinRow,
   type PinDocument,
   type PinImportRow,
@@ -81,7 +76,7 @@ export {
 } from './schemas.ts'
 export { pinSummaryText } from './text.ts'
 export { beginPeriod, claimUntil } from './claims/timed-claims.ts'
-export { readsOf, type PinningAddOptions, type PinOperations } from './types.ts'
+export { readsOf, type PinOperations } from './types.ts'
 export { publishingRisk, requirePublishable, sharingRisk } from './marks/publishable.ts'
 export { requireNoPrivateLink } from './marks/private-links.ts'
 export {

@@ -1,17 +1,8 @@
 // What other features may import from this one.
 export { keyOfOrigin, originOf, parseOrigin } from './origin.ts'
-export {
-  journalHistory,
-  journalStatus,
-  listJournal,
-  listWitnessed,
-  showMemory,
-  showWitnessStatus,
-  takeSnapshot,
-} from './routes.ts'
+export { journalStatus, listJournal, listWitnessed, showMemory, showWitnessStatus, takeSnapshot } from './routes.ts'
 export {
   memoryDocument,
-  type HistoryRow,
   type JournalHead,
   type JournalRow,
   type MemoryDocument,
@@ -20,7 +11,6 @@ export {
 } from './schemas.ts'
 export { phaseEntry, readEntry } from './entries.ts'
 export { valuesOf } from './entry-row.ts'
-export { describeGap } from './gaps.ts'
 export { journal } from './feature.ts'
 export { summarize, summedLabel } from './past/archive.ts'
 export { FROM_BACKUP, nameJournalOwner } from './past/databases.ts'
