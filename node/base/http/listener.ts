@@ -2,7 +2,7 @@ import { createServer, ServerResponse, type IncomingMessage, type Server, type S
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https'
 import { isIPv6, type AddressInfo, type Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Service } from '../host/service.ts'
 import type { Log } from '../telemetry/log.ts'
 import type { Scheduled } from '../host/task.ts'
@@ -11,12 +11,10 @@ import { CertificateFiles, type Identity } from './certificate-files.ts'
 import { Connections } from './connections.ts'
 import type { Dispatcher } from './dispatcher.ts'
 import { readProtocol, type RawProtocol, type Secure, type Takeovers } from './first-bytes.ts'
+import { HEADER_LIMITS, listen, TLS } from './port.ts'
 
-// Slow or idle clients must not hold sockets or memory.
-const LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, requestTimeout: 30_000, keepAliveTimeout: 5000 }
-const TLS_HANDSHAKE_MS = 10_000
-/** Each check wakes the node, also without a connection. */
-const TIMEOUT_CHECK_MS = 5000
+// Idle clients must not hold sockets. Each check wakes the node, also without a connection, so checks are rare here.
+const LIMITS = { ...HEADER_LIMITS, requestTimeout: 30_000, keepAliveTimeout: 5000, connectionsCheckingInterval: 5000 }
 const MAX_CONNECTIONS = 512
 const MAX_UPGRADED = 16_384
 /** How long open answers may continue after the listener has begun to stop. */
@@ -83,7 +81,7 @@ export class Listener implements Service {
     server.on('upgrade', this.#onUpgrade)
     await listen(server, options)
     this.#server = server
-    this.#files?.watch((pair) => (server as TlsServer).setSecureContext({ ...pair, minVersion: 'TLSv1.2' }), options)
+    this.#files?.watch((pair) => (server as TlsServer).setSecureContext({ ...pair, ...TLS }), options)
     this.url = urlOf(options, server.address() as AddressInfo)
   }
 
@@ -212,36 +210,11 @@ function createHttpServer(
   identity: Identity | undefined,
   shouldUpgradeCallback: (request: IncomingMessage) => boolean,
 ): Server {
-  const options = { ...LIMITS, connectionsCheckingInterval: TIMEOUT_CHECK_MS, shouldUpgradeCallback }
+  const options = { ...LIMITS, shouldUpgradeCallback }
   if (identity === undefined) return createServer(options satisfies ServerOptions)
   // The order is the server's preference. Browsers and curl offer both and must get HTTP/1.1; gRPC offers only h2.
   const ALPNProtocols = takeovers?.http2 === undefined ? ['http/1.1'] : ['http/1.1', 'h2']
-  return createTlsServer({
-    ...options,
-    ...identity,
-    ALPNProtocols,
-    minVersion: 'TLSv1.2',
-    handshakeTimeout: TLS_HANDSHAKE_MS,
-  })
-}
-
-async function listen(server: Server, { name, host, port }: ListenerOptions): Promise<void> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>()
-  server.once('error', reject).listen({ port, host, exclusive: true }, resolve)
-  try {
-    await promise
-  } catch (cause) {
-    if (codeOf(cause) === 'EADDRINUSE')
-      throw new CodedError('E_PORT_TAKEN', `port ${port} of ${host} is in use by another program`, {
-        hint: `choose another one with ${name}.port`,
-        details: { kind: 'taken-port', subject: `${name}.port` },
-        cause,
-      })
-    throw new CodedError('E_LISTEN', `cannot listen on ${host}:${port}: ${messageOf(cause)}`, {
-      hint: `change ${name}.host or ${name}.port`,
-      cause,
-    })
-  }
+  return createTlsServer({ ...options, ...identity, ...TLS, ALPNProtocols })
 }
 
 function urlOf({ host, tls }: ListenerOptions, { port }: AddressInfo): string {

@@ -1,19 +1,19 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createSecureServer, Http2ServerResponse } from 'node:http2'
-import type { AddressInfo, Server, Socket } from 'node:net'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import type { AddressInfo, Server } from 'node:net'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { afterSending } from '../../base/host/block-buffers.ts'
 import { CertificateFiles } from '../../base/http/certificate-files.ts'
-import { Shares } from '../../mesh/network/index.ts'
+import { limitConnections, Shares } from '../../mesh/network/index.ts'
 import type { Scheduled } from '../../base/host/task.ts'
+import { HEADER_LIMITS, http2Limits, listen, PUBLIC_LIMITS, TLS } from '../../base/http/port.ts'
 import { HttpError, type Answer, type Request } from './answer.ts'
 import type { GatewayApp } from './app.ts'
 import type { GatewayConfig } from './config.ts'
 import type { RequestAddress } from './hosts.ts'
 
-const LIMITS = { answers: 256, answersPerAddress: 32, connections: 2048, connectionsPerAddress: 256, stallMs: 30_000 }
-const HEADER_LIMITS = { maxHeaderSize: 16_384, headersTimeout: 10_000, connectionsCheckingInterval: 1000 }
+const LIMITS = { ...PUBLIC_LIMITS, stallMs: 30_000 }
 
 export interface ServerInit extends Scheduled, Pick<GatewayConfig, 'host'>, Partial<Pick<GatewayConfig, 'tls'>> {
   /** Without one, requests come only through `handle`. */
@@ -36,9 +36,8 @@ export class GatewayServer {
   readonly #init: ServerInit
   readonly #limits: typeof LIMITS
   readonly #answers = new Shares()
-  readonly #connections = new Shares()
-  readonly #sockets = new Set<Socket>()
   #server: Server | undefined
+  #close: (() => Promise<void>) | undefined
   #files: CertificateFiles | undefined
 
   constructor(init: ServerInit) {
@@ -54,35 +53,19 @@ export class GatewayServer {
   async start(): Promise<void> {
     const { host, port } = this.#init
     if (port === undefined) return
-    try {
-      const server = await this.#create()
-      server.on('request', (incoming, outgoing) => void this.handle(incoming, outgoing))
-      server.on('connection', (socket: Socket) => this.#admit(socket))
-      await once(server.listen({ host, port, exclusive: true }), 'listening')
-      this.#server = server
-    } catch (cause) {
-      if (codeOf(cause) === 'EADDRINUSE') {
-        const hint = 'choose another one with gateway.port'
-        throw new CodedError('E_PORT_TAKEN', `port ${port} of ${host} is in use by another program`, {
-          hint,
-          details: { kind: 'taken-port', subject: 'gateway.port' },
-          cause,
-        })
-      }
-      const hint = 'check gateway.host, gateway.port, gateway.tls.cert and gateway.tls.key'
-      throw new CodedError('E_LISTEN', `the gateway cannot listen on ${host}:${port}: ${messageOf(cause)}`, {
-        hint,
-        cause,
-      })
-    }
+    const server = await this.#create().catch((cause: unknown) => {
+      const message = `the gateway cannot listen on ${host}:${port}: ${messageOf(cause)}`
+      throw new CodedError('E_LISTEN', message, { hint: 'check gateway.tls.cert and gateway.tls.key', cause })
+    })
+    server.on('request', (incoming, outgoing) => void this.handle(incoming, outgoing))
+    this.#close = limitConnections(server, this.#limits)
+    await listen(server, { name: 'gateway', host, port })
+    this.#server = server
   }
 
   async stop(): Promise<void> {
-    const server = this.#server
-    this.#server = undefined
     this.#files?.stop()
-    for (const socket of this.#sockets) socket.destroy()
-    if (server !== undefined) await new Promise((resolve) => server.close(resolve))
+    await this.#close?.()
   }
 
   async #create(): Promise<Server> {
@@ -92,31 +75,11 @@ export class GatewayServer {
     if (cert === undefined && key === undefined) return createServer(HEADER_LIMITS).setTimeout(idleMs)
     if (cert === undefined || key === undefined) throw new Error('TLS needs both a certificate and a key')
     this.#files = new CertificateFiles('gateway.tls', { cert, key })
-    const server = createSecureServer({
-      ...(await this.#files.read()),
-      allowHTTP1: true,
-      minVersion: 'TLSv1.2',
-      handshakeTimeout: HEADER_LIMITS.headersTimeout,
-      settings: {
-        maxConcurrentStreams: this.#limits.answersPerAddress,
-        maxHeaderListSize: HEADER_LIMITS.maxHeaderSize,
-      },
-      // Each stream may have one block queued. A session over this many megabytes would refuse further streams.
-      maxSessionMemory: 3 * this.#limits.answersPerAddress,
-    })
+    const options = { ...TLS, ...http2Limits(this.#limits.answersPerAddress), allowHTTP1: true }
+    const server = createSecureServer({ ...(await this.#files.read()), ...options })
     server.setTimeout(idleMs)
-    this.#files.watch((identity) => server.setSecureContext({ ...identity, minVersion: 'TLSv1.2' }), this.#init)
+    this.#files.watch((identity) => server.setSecureContext({ ...identity, ...TLS }), this.#init)
     return server
-  }
-
-  #admit(socket: Socket): void {
-    const release = this.#connections.take(socket, this.#limits.connections, this.#limits.connectionsPerAddress)
-    if (release === undefined) return void socket.destroy()
-    this.#sockets.add(socket)
-    socket.once('close', () => {
-      this.#sockets.delete(socket)
-      release()
-    })
   }
 
   /** It never rejects. */

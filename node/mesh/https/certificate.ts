@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import type { Identity } from '../../base/http/certificate-files.ts'
+import { TLS } from '../../base/http/port.ts'
 
 /** A certificate that a port serves. */
 export class Certificate {
@@ -13,7 +14,7 @@ export class Certificate {
 
   constructor(identity: Identity) {
     this.identity = identity
-    this.context = createSecureContext({ ...identity, minVersion: 'TLSv1.2' })
+    this.context = createSecureContext({ ...identity, ...TLS })
     this.#leaf = new X509Certificate(identity.cert)
     this.notBefore = this.#leaf.validFromDate.getTime()
     this.notAfter = this.#leaf.validToDate.getTime()

@@ -1,19 +1,16 @@
-import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer as createHttp2Server } from 'node:http2'
 import { createServer, type Server } from 'node:https'
 import type { Socket } from 'node:net'
 import type { SecureContext, TLSSocket } from 'node:tls'
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { Identity } from '../../base/http/certificate-files.ts'
+import { HEADER_LIMITS, http2Limits, listen, PUBLIC_LIMITS, TLS } from '../../base/http/port.ts'
 import { send } from '../../base/http/reply.ts'
-import { Shares } from '../network/index.ts'
+import { limitConnections, Shares } from '../network/index.ts'
 import { hostOf, isAmong } from './hosts.ts'
 import { textReply } from './pages.ts'
 import type { Proof, Site } from './types.ts'
 
-const LIMITS = { connections: 2048, connectionsPerAddress: 256, answers: 256, answersPerAddress: 32 }
-const HTTP1 = { maxHeaderSize: 16_384, headersTimeout: 10_000, connectionsCheckingInterval: 1000 }
 /** It is longer than the gateway's timeout, so that its clients get their 504. */
 const IDLE_MS = 35_000
 /** The protocol with which an authority asks for a proof (RFC 8737). */
@@ -41,25 +38,20 @@ export class PublicServer {
   readonly sites: Site[] = []
   readonly #init: ServerInit
   readonly #server: Server
-  readonly #connections = new Shares()
+  readonly #close: () => Promise<void>
   readonly #answers = new Shares()
-  readonly #sockets = new Set<Socket>()
   /** The connections on which a request waits for the end of the answer before it. */
   readonly #waiting = new WeakSet<Socket>()
   /** Kubo fetches from a gateway only over HTTP/2. */
-  readonly #http2 = createHttp2Server({
-    settings: { maxConcurrentStreams: LIMITS.answersPerAddress, maxHeaderListSize: HTTP1.maxHeaderSize },
-    maxSessionMemory: 3 * LIMITS.answersPerAddress,
-  })
+  readonly #http2 = createHttp2Server(http2Limits(PUBLIC_LIMITS.answersPerAddress))
 
   constructor(init: ServerInit) {
     const choose = this.#chooseProtocol
     const proving = new WeakSet<TLSSocket>()
     this.#init = init
     const server = createServer({
-      ...HTTP1,
-      minVersion: 'TLSv1.2',
-      handshakeTimeout: HTTP1.headersTimeout,
+      ...HEADER_LIMITS,
+      ...TLS,
       // This runs after the choice of the protocol, and must not replace a proof.
       SNICallback(this: TLSSocket, name, done) {
         done(null, proving.has(this) ? undefined : init.contextFor(name.toLowerCase()))
@@ -84,7 +76,8 @@ export class PublicServer {
         else if (socket.alpnProtocol === 'h2') this.#http2.emit('connection', socket)
         else serveHttp1!.call(server, socket)
       })
-    server.on('connection', this.#admit).on('upgrade', init.webSocket)
+    this.#close = limitConnections(server, PUBLIC_LIMITS)
+    server.on('upgrade', init.webSocket)
     server.setTimeout(IDLE_MS).on('request', this.#handle)
     this.#http2.on('request', this.#handle as () => void).setTimeout(IDLE_MS)
     this.#server = server
@@ -92,36 +85,18 @@ export class PublicServer {
 
   /** Sets the certificate for clients that name no host, as those do that dial an IP address. */
   setDefault(identity: Identity): void {
-    this.#server.setSecureContext({ ...identity, minVersion: 'TLSv1.2' })
+    this.#server.setSecureContext({ ...identity, ...TLS })
   }
 
   /** @throws {CodedError} E_PORT_TAKEN, E_LISTEN */
   async start(): Promise<void> {
-    const { host, port } = this.#init
-    try {
-      await once(this.#server.listen({ host, port, exclusive: true }), 'listening')
-    } catch (cause) {
-      const forward = `set https.port to another port and forward port ${this.#init.url.port || 443} to it`
-      if (codeOf(cause) === 'EADDRINUSE')
-        throw new CodedError('E_PORT_TAKEN', `port ${port} is in use by another program`, {
-          hint: `stop that program, or ${forward}`,
-          details: { kind: 'taken-port', subject: 'https.port' },
-          cause,
-        })
-      throw new CodedError('E_LISTEN', `cannot listen for HTTPS on port ${port}: ${messageOf(cause)}`, {
-        hint:
-          codeOf(cause) === 'EACCES'
-            ? `give the node the capability CAP_NET_BIND_SERVICE, or ${forward}`
-            : 'check https.host and https.port',
-        cause,
-      })
-    }
+    const { host, port, url } = this.#init
+    const remedy = `set https.port to another port and forward port ${url.port || 443} to it`
+    await listen(this.#server, { name: 'https', host, port, remedy })
   }
 
-  async stop(): Promise<void> {
-    const closed = new Promise((resolve) => this.#server.close(resolve))
-    for (const socket of this.#sockets) socket.destroy()
-    await closed
+  stop(): Promise<void> {
+    return this.#close()
   }
 
   readonly #chooseProtocol = (name: string, offered: string[]): string | undefined =>
@@ -129,23 +104,13 @@ export class PublicServer {
       offered.includes(one),
     )
 
-  readonly #admit = (socket: Socket): void => {
-    const release = this.#connections.take(socket, LIMITS.connections, LIMITS.connectionsPerAddress)
-    if (release === undefined) return void socket.destroy()
-    this.#sockets.add(socket)
-    socket.once('close', () => {
-      this.#sockets.delete(socket)
-      release()
-    })
-  }
-
   readonly #handle = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
     const site = this.#siteOf(hostOfRequest(incoming))
     if (site !== undefined) return site.handle(incoming, outgoing)
     // A browser that has reused a site's HTTP/2 connection opens a new one when it gets this status.
     if (!this.#isOwn(incoming) || incoming.httpVersionMajor !== 1) return void send(MISDIRECTED, outgoing)
     if (outgoing.socket === null) return this.#postpone(incoming, outgoing)
-    const release = this.#answers.take(incoming.socket, LIMITS.answers, LIMITS.answersPerAddress)
+    const release = this.#answers.take(incoming.socket, PUBLIC_LIMITS.answers, PUBLIC_LIMITS.answersPerAddress)
     if (release === undefined) void send(CROWDED, outgoing)
     else void this.#init.pages(incoming, outgoing).finally(release)
   }

@@ -7,7 +7,7 @@ export { scopeOf, scopeOfHost, tcpAddress, withoutPeer, type Scope } from './add
 export { divideByNetwork, readInterfaces } from './addresses/interfaces.ts'
 export { isPublicAddress } from './addresses/public-address.ts'
 export { providerMessage } from './dht/provider-message.ts'
-export { Shares } from './addresses/shares.ts'
+export { limitConnections, Shares } from './addresses/shares.ts'
 export { adoptWebSockets, secureWebSockets } from './patches/web-sockets.ts'
 export { createAuthorLookup, type AuthorLookup } from './gossip/author-lookup.ts'
 export { delaySending, wasClosedInOrder } from './patches/connection-parts.ts'

@@ -3,11 +3,11 @@ import type { Server, TLSSocket } from 'node:tls'
 import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { TLS } from '../../base/http/port.ts'
 import { AUTHORITY, authorities, tokens } from '../tokens/index.ts'
 
 const LIFETIME_MS = 30 * 86_400_000
 const RENEW_MS = 86_400_000
-const HANDSHAKE_MS = 10_000
 
 type Node = Pick<NodeContext, 'cellState' | 'clock' | 'load'>
 
@@ -77,8 +77,7 @@ export class ServerTls {
       rejectUnauthorized: false,
       // Browsers and curl offer both and must get HTTP/1.1; gRPC offers only h2.
       ALPNProtocols: ['http/1.1', 'h2'],
-      minVersion: 'TLSv1.2',
-      handshakeTimeout: HANDSHAKE_MS,
+      ...TLS,
     })
     server.on('tlsClientError', (_, socket) => socket.destroy())
     return server.on('secureConnection', (socket) => {

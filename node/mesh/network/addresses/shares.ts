@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net'
+import type { Server, Socket } from 'node:net'
 import { ownerOf } from './address-range.ts'
 
 /** A socket that listens on both families shows an IPv4 client as `::ffff:A.B.C.D`. */
@@ -23,5 +23,27 @@ export class Shares {
     if (this.total >= maxTotal || (this.#counts.get(owner) ?? 0) >= maxEach) return undefined
     change(1)
     return () => change(-1)
+  }
+}
+
+/** Lets a server keep only the connections within its limits. @returns a function that closes them, and the server */
+export function limitConnections(
+  server: Server,
+  limits: { connections: number; connectionsPerAddress: number },
+): () => Promise<void> {
+  const [shares, sockets] = [new Shares(), new Set<Socket>()]
+  server.on('connection', (socket) => {
+    const release = shares.take(socket, limits.connections, limits.connectionsPerAddress)
+    if (release === undefined) return void socket.destroy()
+    sockets.add(socket)
+    socket.once('close', () => {
+      sockets.delete(socket)
+      release()
+    })
+  })
+  return async () => {
+    const closed = new Promise((resolve) => server.close(resolve))
+    for (const socket of sockets) socket.destroy()
+    await closed
   }
 }

@@ -8,6 +8,7 @@ import type { Server as TlsServer } from 'node:tls'
 import type { Libp2p, Listener, Transport } from '@libp2p/interface'
 import { webSockets, type WebSocketsComponents } from '@libp2p/websockets'
 import type { Identity } from '../../../base/http/certificate-files.ts'
+import { TLS } from '../../../base/http/port.ts'
 import { ownerOf, type AddressRanges } from '../addresses/address-range.ts'
 import { remoteHostOf } from '../addresses/shares.ts'
 import * as limits from '../limits.ts'
@@ -103,7 +104,7 @@ export function secureWebSockets(libp2p: Libp2p, identity: Identity): void {
   for (const listener of componentsOf(libp2p).transportManager.getListeners()) {
     const inner = listener as unknown as Inner
     if (inner.https === undefined) continue
-    inner.https.setSecureContext({ ...identity, minVersion: 'TLSv1.2' })
+    inner.https.setSecureContext({ ...identity, ...TLS })
     if (secured.has(listener)) continue
     secured.add(listener)
     inner.safeDispatchEvent('listening')
