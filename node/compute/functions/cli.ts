@@ -49,7 +49,18 @@ export const register: Register = (program, io) => {
   registerDeploy(group, io)
   registerViews(group, io)
   registerLogs(group, io)
-  registerChanges(group, io)
+  routeVerb(group, io, route.rollBackFunction, {
+    arguments: ['name', 'version'],
+    examples: ['kairos function rollback shop', 'kairos function rollback shop 3'],
+    text: publishedText,
+  })
+  routeVerb(group, io, route.removeFunction, {
+    name: 'rm',
+    description: 'remove a function, and delete its versions and secrets',
+    examples: ['kairos function rm shop'],
+    warning: ({ name }) => printable(`All versions and secrets of ${name} will be deleted.`),
+    text: ({ name, versions }) => `removed ${name} and its ${counted(versions, 'version')}`,
+  })
 }
 
 function settingFlags(command: Command): Command {
@@ -175,9 +186,7 @@ function registerViews(parent: Command, io: Io): void {
   const rights = ({ allow, suspension, whenLocked }: route.VersionRow): string =>
     suspension ?? [...allow, ...(whenLocked ? [`(when ${whenLocked} is locked)`] : [])].join(', ')
   routeVerb(parent, io, route.showFunctionUrl, {
-    name: 'url',
     description: 'print the address under which this node serves a function',
-    arguments: ['name'],
     examples: ['kairos function url shop'],
     text({ url, isLasting }) {
       if (!isLasting)
@@ -201,9 +210,7 @@ function registerViews(parent: Command, io: Io): void {
     },
   })
   routeVerb(parent, io, route.showFunctionHistory, {
-    name: 'history',
     description: 'list the last ten versions of a function',
-    arguments: ['name'],
     examples: ['kairos function history shop'],
     text({ versions }) {
       const numberOf = ({ version, from }: route.VersionRow): string =>
@@ -233,22 +240,4 @@ function registerLogs(parent: Command, io: Io): void {
       }
     })
   examples(logs, 'kairos function logs shop --follow')
-}
-
-function registerChanges(parent: Command, io: Io): void {
-  routeVerb(parent, io, route.rollBackFunction, {
-    name: 'rollback',
-    description: 'publish an earlier version again, with its rights, variables and secrets',
-    arguments: ['name', 'version'],
-    examples: ['kairos function rollback shop', 'kairos function rollback shop 3'],
-    text: publishedText,
-  })
-  routeVerb(parent, io, route.removeFunction, {
-    name: 'rm',
-    description: 'remove a function, and delete its versions and secrets',
-    arguments: ['name'],
-    examples: ['kairos function rm shop'],
-    warning: ({ name }) => printable(`All versions and secrets of ${name} will be deleted.`),
-    text: ({ name, versions }) => `removed ${name} and its ${counted(versions, 'version')}`,
-  })
 }

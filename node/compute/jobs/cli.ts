@@ -70,17 +70,12 @@ export const register: Register = (program, io) => {
   registerRun(job, io)
   registerList(job, io)
   routeVerb(job, io, showJob, {
-    name: 'status',
-    arguments: ['id'],
-    description: 'show a job, and why it waits or how it ended',
+    flags: { waitSeconds: { name: 'waitSeconds' } },
     examples: ['kairos job status bafyreib', 'kairos job status bafyreib --wait-seconds 60'],
     text: jobText,
   })
   registerLogs(job, io)
   routeVerb(job, io, cancelJob, {
-    name: 'cancel',
-    arguments: ['id'],
-    description: 'cancel a job that waits or runs',
     examples: ['kairos job cancel bafyreib'],
     text: ({ id }) => `${id} is cancelled`,
   })

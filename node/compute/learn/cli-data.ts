@@ -47,7 +47,6 @@ export const register: Register = (program, io) => {
     })
   examples(add, 'kairos data add digits ./mine.csv --budget 8')
   routeVerb(data, io, listData, {
-    name: 'ls',
     isDefault: true,
     description: 'list the data sets with their budgets',
     examples: ['kairos data ls'],
@@ -57,25 +56,25 @@ export const register: Register = (program, io) => {
         : table(['NAME', 'ROWS', 'BUDGET', 'SPENT', 'STATE', 'PATH'], dataSets.map(cellsOf)),
   })
   routeVerb(data, io, removeData, {
-    name: 'rm',
-    arguments: ['name'],
-    description: 'withdraw a data set from new plans; the file and the record of what was spent stay',
     examples: ['kairos data rm digits'],
     text: ({ removed }) => `removed ${removed}`,
   })
-  const confirm = data
-    .command('confirm')
-    .description('state what a data set has spent, which ends the freeze after a restore or recovery')
-    .argument('<name>', 'name of the data set')
-    .requiredOption(
-      '--spent <epsilon>',
-      'the ε of all its plans, also those that the cell has forgotten',
-      amountArgument,
-    )
-    .option('--spent-delta <delta>', 'the δ of all its plans; by default what is recorded', amountArgument)
-    .action(async (name: string, { spent, spentDelta }: { spent: number; spentDelta?: number }) => {
-      const confirmed = await createClient(io).ask(confirmData, { name, spent, spentDelta })
-      await io.document(confirmed, () => summaryOf(confirmed))
-    })
-  examples(confirm, 'kairos data confirm digits --spent 3')
+  routeVerb(data, io, confirmData, {
+    arguments: ['name'],
+    description: 'state what a data set has spent, which ends the freeze after a restore or recovery',
+    flags: {
+      spent: {
+        value: 'epsilon',
+        help: 'the ε of all its plans, also those that the cell has forgotten',
+        parse: amountArgument,
+      },
+      spentDelta: {
+        value: 'delta',
+        help: 'the δ of all its plans; by default what is recorded',
+        parse: amountArgument,
+      },
+    },
+    examples: ['kairos data confirm digits --spent 3'],
+    text: summaryOf,
+  })
 }

@@ -168,8 +168,6 @@ export const register: Register = (program, io) => {
   addJoin(learn, io)
   addStatus(learn, io)
   routeVerb(learn, io, leavePlan, {
-    name: 'leave',
-    arguments: ['plan'],
     description: 'end a plan for all participants; the budget is refunded only if no vector has left this node',
     examples: ['kairos learn leave digits'],
     text: planText,

@@ -30,48 +30,36 @@ export const register: Register = (program, io) => {
     'kairos model embed minilm "The weather is lovely today."',
   )
   registerWriting(model, io)
-  registerReading(model, io)
-  registerRun(model, io)
-  registerEmbed(model, io)
-}
-
-function registerReading(model: Command, io: Io): void {
   routeVerb(model, io, route.listModels, {
-    name: 'ls',
     description: 'list the models of the cell',
     examples: ['kairos model ls'],
     isTable: true,
     text: modelsText,
   })
   routeVerb(model, io, route.showModel, {
-    name: 'show',
-    arguments: ['name'],
     description: 'describe a model and list its files',
     examples: ['kairos model show minilm'],
     isTable: true,
     text: modelText,
   })
   routeVerb(model, io, route.showModelHistory, {
-    name: 'history',
-    arguments: ['name'],
     description: 'list the versions of a model; `kairos name set NAME CID` goes back to one',
     examples: ['kairos model history smol -l'],
     isTable: true,
     text: historyText,
   })
   routeVerb(model, io, route.removeModel, {
-    name: 'rm',
-    arguments: ['name'],
     description: 'remove a model and unpin its versions',
     examples: ['kairos model rm smol'],
     text: ({ name, cid }) => printable(`removed ${name} ${cid}`),
   })
   routeVerb(model, io, route.listLoadedModels, {
-    name: 'ps',
     description: 'show the engines, loaded models and queues of every member',
     examples: ['kairos model ps'],
     text: psText,
   })
+  registerRun(model, io)
+  registerEmbed(model, io)
 }
 
 function registerRun(model: Command, io: Io): void {

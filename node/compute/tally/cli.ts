@@ -66,7 +66,6 @@ export const register: Register = (program, io) => {
   )
   const typedRoute = { ...openTally, params: openTally.params.omit({ days: true }) }
   const open: Command = routeVerb(tally, io, typedRoute, {
-    name: 'open',
     arguments: ['name'],
     flags: { counters: { value: 'names' }, trustees: { value: 'operators' } },
     description: 'open a tally that only all its trustees together can decrypt',
@@ -78,8 +77,6 @@ export const register: Register = (program, io) => {
   open.option('--for <duration>', 'delete the tally after this long; 30d by default', daysArgument)
   addAdd(tally, io)
   routeVerb(tally, io, closeTally, {
-    name: 'close',
-    arguments: ['tally'],
     description:
       'decrypt and print the totals; it needs every trustee, and three contributions from at least two other operators',
     examples: ['kairos tally close incidents'],
@@ -87,7 +84,6 @@ export const register: Register = (program, io) => {
     exitCode: ({ totals }) => (totals?.includes(null) === true ? EXIT.error : EXIT.ok),
   })
   routeVerb(tally, io, listTallies, {
-    name: 'ls',
     isDefault: true,
     description: 'list the tallies of which this node is a trustee',
     examples: ['kairos tally ls'],

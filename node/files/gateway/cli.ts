@@ -20,8 +20,6 @@ export const register: Register = (program, io) => {
   const gateway = program.command('gateway').description('show public content and its addresses on the gateway')
   examples(gateway, 'kairos gateway ls')
   routeVerb(gateway, io, showGatewayUrl, {
-    name: 'url',
-    arguments: ['path'],
     flags: { path: { value: 'cid' } },
     description: 'print the address at which a browser opens a CID or a @NAME',
     examples: ['kairos gateway url @site'],

@@ -1,8 +1,6 @@
-import { createClient } from '../../base/cli/client.ts'
 import { advise } from '../../base/cli/io.ts'
-import { durationArgument, examples, listArgument, sizeArgument, type Register } from '../../base/cli/program.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
-import { spelled } from '../../base/cli/typed-words.ts'
 import { allowTenant, removeTenant, showHosting } from './routes.ts'
 import { EVERY_OPERATOR } from './schemas.ts'
 import { allowedText, hostingText, removedText } from './text.ts'
@@ -10,32 +8,31 @@ import { allowedText, hostingText, removedText } from './text.ts'
 export const register: Register = (program, io) => {
   const host = program.command('host').description('keep copies for other operators')
   examples(host, 'kairos host allow alpha --space 100GiB', 'kairos host ls')
-  const allow = host
-    .command('allow <cell>')
-    .description('let another cell keep pins and folders here, or change its allowance; `mesh` means each operator')
-    .requiredOption('--space <size>', 'how much it may keep', sizeArgument)
-    .option('--retain <time>', 'how long content stays after the tenant releases it; 30d by default', durationArgument)
-    .option(
-      '--share <cells>',
-      'let its successor read its pins, after it has lost all machines; `none` ends that',
-      listArgument,
-    )
-    .action(async (cell: string, { space, retain, share }: { space: number; retain?: number; share?: string[] }) => {
-      const tenant = await createClient(io).ask(allowTenant, { cell, spaceBytes: space, retainSeconds: retain, share })
-      await io.document(tenant, () => allowedText(tenant))
+  routeVerb(host, io, allowTenant, {
+    arguments: ['cell'],
+    description: 'let another cell keep pins and folders here, or change its allowance; `mesh` means each operator',
+    flags: {
+      spaceBytes: { help: 'how much it may keep' },
+      retainSeconds: { value: 'time', help: 'how long content stays after the tenant releases it; 30d by default' },
+      share: {
+        value: 'cells',
+        help: 'let its successor read its pins, after it has lost all machines; `none` ends that',
+      },
+    },
+    examples: [
+      'kairos host allow alpha --space 100GiB',
+      'kairos host allow mesh --space 10GiB',
+      'kairos host allow alpha --space 1TiB --retain 90d',
+      'kairos host allow alpha --space 100GiB --share rescue',
+    ],
+    text: allowedText,
+    after({ warnings = [] }, { cell, share }) {
       if (io.flags.json !== undefined || cell === EVERY_OPERATOR) return
-      for (const line of tenant.warnings ?? []) io.note(line)
+      for (const line of warnings) io.note(line)
       if (share?.some((word) => word !== 'none')) io.note(`${share.join(', ')} may read the pins of ${cell}`)
       advise(io, `${cell} can now use --with in \`pin add\`, \`folder add\` and \`memory keep\``)
-    })
-  spelled(allow, { spaceBytes: '--space', retainSeconds: '--retain' })
-  examples(
-    allow,
-    'kairos host allow alpha --space 100GiB',
-    'kairos host allow mesh --space 10GiB',
-    'kairos host allow alpha --space 1TiB --retain 90d',
-    'kairos host allow alpha --space 100GiB --share rescue',
-  )
+    },
+  })
   routeVerb(host, io, showHosting, {
     name: 'ls',
     isDefault: true,
@@ -44,8 +41,6 @@ export const register: Register = (program, io) => {
     text: hostingText,
   })
   routeVerb(host, io, removeTenant, {
-    name: 'rm',
-    arguments: ['cell'],
     description: 'stop hosting a cell; its content stays for the retention time',
     warning: ({ cell, now }) =>
       cell === EVERY_OPERATOR

@@ -18,8 +18,6 @@ const IPNS = '/ipns/k51qzi5uqu5djmw2yvf8kk5cdjc1ddc00o4d5sjwi6f79xzcay9j3gkddw5u
 /** Adds the IPNS subcommands to the verb `name`. */
 export function registerIpns(name: Command, io: Io): void {
   routeVerb(name, io, publishName, {
-    name: 'publish',
-    arguments: ['name'],
     description:
       'publish a name over IPNS, so that nodes outside the cell can follow it; the record is renewed automatically',
     flags: { key: { value: 'file' } },
@@ -37,16 +35,12 @@ export function registerIpns(name: Command, io: Io): void {
     },
   })
   routeVerb(name, io, unpublishName, {
-    name: 'unpublish',
-    arguments: ['name'],
-    description: 'stop publishing a name; its last record expires within two days',
     examples: ['kairos name unpublish site'],
     meant: async (given) => ({ ...given, name: ownName(given.name) }),
     text: ({ name, ipns }) => `${name} is no longer published as ${ipns}`,
   })
   routeVerb(name, io, importName, {
     name: 'import',
-    arguments: ['ipns', 'name'],
     flags: { record: { value: 'file' } },
     description: 'make a name follow someone else’s IPNS name until it is set by hand',
     examples: [`kairos name import ${IPNS} docs`],

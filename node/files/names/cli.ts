@@ -20,8 +20,6 @@ export const register: Register = (program, io) => {
   const name = program.command('name').description('manage names for content; @NAME is accepted wherever a CID is')
   examples(name, `kairos name set site ${CID}`, 'kairos cat @site', 'kairos name ls')
   routeVerb(name, io, setName, {
-    name: 'set',
-    arguments: ['name', 'cid'],
     flags: { was: { value: 'cid' }, share: { value: 'cells' }, with: { value: 'cells' } },
     description: 'point a name at a CID, and pin it; a conflicting change is refused and shows the current value',
     examples: [
@@ -42,8 +40,6 @@ export const register: Register = (program, io) => {
     },
   })
   routeVerb(name, io, getName, {
-    name: 'get',
-    arguments: ['name'],
     description: 'print the CID of a name: NAME, CELL/NAME for another cell, or /ipns/… for an IPNS name',
     examples: ['kairos name get site', 'kairos name get home/site'],
     text: (document) => {
@@ -53,8 +49,6 @@ export const register: Register = (program, io) => {
   })
   registerLs(name, io)
   routeVerb(name, io, removeName, {
-    name: 'rm',
-    arguments: ['name'],
     flags: { was: { value: 'cid' } },
     description: 'remove a name and its claim on the content; other claims stay',
     examples: ['kairos name rm site', `kairos name rm site --was ${CID}`],
@@ -63,7 +57,6 @@ export const register: Register = (program, io) => {
   })
   registerHistory(name, io)
   routeVerb(name, io, listFollowed, {
-    name: 'followed',
     description: 'list the names that pins follow (`kairos pin add @NAME --follow`) and their pinned versions',
     examples: ['kairos name followed'],
     text: ({ name, held, next }) => printable(`${name}: ${held} is kept${next === null ? '' : ` until ${next} is`}`),
@@ -74,8 +67,6 @@ export const register: Register = (program, io) => {
 
 function registerHistory(name: Command, io: Io): void {
   routeVerb(name, io, showNameHistory, {
-    name: 'history',
-    arguments: ['name'],
     description: 'list the latest versions of a name, who set them, and when',
     examples: ['kairos name history site'],
     isTable: true,

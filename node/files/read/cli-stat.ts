@@ -6,8 +6,6 @@ import { humanSize, list } from '../../base/cli/text.ts'
 
 export const register: Register = (program, io) => {
   routeVerb(program, io, statContent, {
-    name: 'stat',
-    arguments: ['path'],
     flags: { path: { value: 'cid' } },
     meant: async (given, client) => ({ ...given, path: await contentToRead(client, io, given.path) }),
     description: 'show the size and type of a CID or CID/path',

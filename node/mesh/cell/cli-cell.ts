@@ -20,22 +20,18 @@ export const register: Register = (program, io) => {
     exitCode: ({ leader, problem }) => (leader !== null && problem === null ? EXIT.ok : EXIT.unhealthy),
   })
   routeVerb(cell, io, transferLeadership, {
-    name: 'transfer',
     arguments: ['peer'],
     description: 'transfer leadership to a member (peer id or name), by default the most suitable one',
     examples: ['kairos cell transfer', 'kairos cell transfer alpha-2'],
     text: ({ name }) => printable(`${name} leads`),
   })
   routeVerb(cell, io, limitVoters, {
-    name: 'voters',
-    arguments: ['most'],
     description: 'set how many members may vote; further full nodes stay learners',
     examples: ['kairos cell voters 7'],
     text: ({ most, voters }) =>
       `the cell promotes learners while it has fewer than ${most} voters; it has ${voters}, and none loses its vote`,
   })
   routeVerb(cell, io, takeSnapshot, {
-    name: 'snapshot',
     description: 'take a snapshot of the agreed state now, so that the log can be compacted',
     examples: ['kairos cell snapshot'],
     text: ({ root, index }) => `${root} at ${index}`,

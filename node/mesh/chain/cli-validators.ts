@@ -26,24 +26,17 @@ export const register: Register = (program, io) => {
     text: validatorsText,
   })
   routeVerb(validators, io, listMotions, {
-    name: 'motions',
-    description: 'list the motions that are open, or have passed and are not in effect yet',
     examples: ['kairos validator motions'],
     isTable: true,
     text: ({ motions }, width) => motionsText(motions, width),
   })
   routeVerb(validators, io, removeSignalSite, {
-    name: 'remove-site',
-    arguments: ['peer'],
-    description: 'remove a silent signal site of this cell, so that the other sites share its weight',
     examples: ['kairos validator remove-site south'],
     text: ({ name }) => `${printable(name)} is no longer a signal site; the chain follows within a few epochs\n`,
   })
   registerMove(validators, io)
   registerVote(validators, io)
   routeVerb(validators, io, withdrawMotion, {
-    name: 'withdraw',
-    arguments: ['motion'],
     description: 'take back an open motion that this operator has made',
     examples: ['kairos validator withdraw 7f3a'],
     text: motionText,

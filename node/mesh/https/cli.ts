@@ -15,7 +15,6 @@ export const register: Register = (program, io) => {
     text,
   })
   routeVerb(https, io, renewCertificates, {
-    name: 'renew',
     description: 'order the certificates that are missing or due, without waiting for the next attempt',
     examples: ['kairos https renew', 'kairos https renew --force'],
     text,

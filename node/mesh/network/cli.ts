@@ -36,8 +36,6 @@ export const register: Register = (program, io) => {
   })
   registerPing(peers, io)
   routeVerb(peers, io, connectPeer, {
-    name: 'connect',
-    arguments: ['address'],
     description: 'connect to a member by its multiaddr, peer id or name',
     examples: ['kairos peer connect /ip4/127.0.0.1/tcp/18790'],
     text: (peer, width) => peersText([peer], width),

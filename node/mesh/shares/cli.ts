@@ -20,7 +20,6 @@ export const register: Register = (program, io) => {
     name: 'ls',
     isDefault: true,
     isTable: true,
-    description: 'list everything that leaves this cell, and who may read it',
     examples: ['kairos share ls --json'],
     text: ({ shares }, width) => {
       const rows = shares.map((one) => [one.kind, nameOf(one), readersOf(one), printable(one.end ?? '-')])
@@ -28,9 +27,7 @@ export const register: Register = (program, io) => {
     },
   })
   routeVerb(share, io, endShare, {
-    name: 'rm',
     arguments: ['kind', 'name'],
-    description: 'end a share; other cells keep what they have already got',
     examples: ['kairos share rm pin survey', 'kairos share rm all'],
     text: ({ ended }) =>
       ended
@@ -41,7 +38,6 @@ export const register: Register = (program, io) => {
         .join('\n'),
   })
   routeVerb(share, io, confirmShares, {
-    name: 'confirm',
     arguments: ['kind', 'name'],
     description: 'after a restore, admit the nodes and publish and share again what `share ls` shows as unconfirmed',
     examples: ['kairos share confirm', 'kairos share confirm node laptop'],
@@ -50,7 +46,6 @@ export const register: Register = (program, io) => {
       confirmed.map((one) => `Confirmed: ${one.kind} ${nameOf(one)}`).join('\n') || 'Nothing is unconfirmed.',
   })
   routeVerb(share, io, shareAll, {
-    name: 'all',
     description: 'share all present and future data of this cell with the mesh, except keys, topics and journals',
     examples: ['kairos share all', 'kairos share all --share beta'],
     flags: { share: { value: 'cells' } },

@@ -22,20 +22,17 @@ export const register: Register = (program, io) => {
     text: statusText,
   })
   routeVerb(time, io, listTimeSources, {
-    name: 'sources',
     description: 'list the validators whose clocks this node measures',
     examples: ['kairos time sources'],
     text: ({ sources }) => sourcesText(sources),
   })
   registerStamps(time, io)
   routeVerb(time, io, trustClock, {
-    name: 'trust',
     description: 'confirm that this machine’s clock is right after a large jump ahead, such as a long downtime',
     examples: ['kairos time trust'],
     text: ({ done }) => doneText(done, 'The clock was already trusted.'),
   })
   routeVerb(time, io, resetClock, {
-    name: 'reset',
     description: 'undo a wrong jump ahead once the clock is right again; open tickets may become void',
     examples: ['kairos time reset'],
     text: ({ done }) => doneText(done, 'Nothing has recorded a future time.'),

@@ -1,11 +1,11 @@
-import { Argument, type Command } from 'commander'
+import type { Command } from 'commander'
 import { setLogLevel, showLog, tailLog } from './routes.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { defaultVerb, examples, type Register } from '../../base/cli/program.ts'
 import { printable, table } from '../../base/cli/text.ts'
-import { LOG_LEVELS, type LogLevel } from '../../base/config/sections-source.ts'
 import { peerFlag } from '../../base/cli/peer-flag.ts'
+import { routeVerb } from '../../base/cli/route-verb.ts'
 
 type Line = Record<string, unknown>
 
@@ -13,7 +13,16 @@ export const register: Register = (program, io) => {
   const log = program.command('log').description('read the log of the running node, or set its level')
   examples(log, 'kairos log tail --no-follow', 'kairos log level debug kairos:network')
   registerTail(log, io)
-  registerLevel(log, io)
+  routeVerb(log, io, setLogLevel, {
+    arguments: ['level', 'component'],
+    flags: {
+      level: { help: 'lowest level' },
+      component: { help: 'a component such as kairos:network; all components by default' },
+    },
+    description: 'set the lowest level that is logged, until the node stops',
+    examples: ['kairos log level debug', 'kairos log level warn libp2p'],
+    text: ({ levels }) => table(['COMPONENT', 'LEVEL'], Object.entries(levels)),
+  })
 }
 
 function registerTail(log: Command, io: Io): void {
@@ -26,19 +35,6 @@ function registerTail(log: Command, io: Io): void {
       for await (const line of lines) await io.row(line, () => describe(line))
     })
   examples(command, 'kairos log tail --no-follow --json', 'kairos log --peer nas')
-}
-
-function registerLevel(log: Command, io: Io): void {
-  const command = log
-    .command('level')
-    .description('set the lowest level that is logged, until the node stops')
-    .addArgument(new Argument('<level>', 'lowest level').choices(LOG_LEVELS))
-    .argument('[component]', 'a component such as kairos:network; all components by default')
-    .action(async (level: LogLevel, component?: string) => {
-      const document = await createClient(io).ask(setLogLevel, { level, component })
-      await io.document(document, () => table(['COMPONENT', 'LEVEL'], Object.entries(document.levels)))
-    })
-  examples(command, 'kairos log level debug', 'kairos log level warn libp2p')
 }
 
 function describe({ time, level, component, msg, ...fields }: Line): string {

@@ -21,21 +21,18 @@ export const register: Register = (program, io) => {
     description: 'list the channels, and what waits on this node',
     examples: ['kairos channel ls'],
     ownView: { what: 'channels', roles: ['light', 'witness'] },
-    text: ({ channels }, _, role) =>
+    text: ({ channels }, _width, _given, role) =>
       channels.length === 0
         ? `${role ? 'This node has' : 'There are'} no channels. Add one with \`kairos channel add\`.`
         : table(['NAME', 'KIND', 'HOST', 'QUEUED', 'STATE'], channels.map(rowOf)),
   })
   routeVerb(channel, io, testChannel, {
-    name: 'test',
-    arguments: ['name'],
     description: 'send a test message, and wait for the receiver',
     examples: ['kairos channel test ops'],
     text: ({ name }) => `${name} accepted the test`,
   })
   routeVerb(channel, io, notifyChannel, {
     name: 'send',
-    arguments: ['channel', 'text'],
     description: 'queue a message; the text - is read from stdin',
     examples: ['kairos channel send ops "The backup is done." --title Backup'],
     meant: async (given) =>
@@ -44,8 +41,6 @@ export const register: Register = (program, io) => {
   })
   routeVerb(channel, io, removeChannel, {
     name: 'rm',
-    arguments: ['name'],
-    description: 'remove a channel and its queued messages',
     examples: ['kairos channel rm ops'],
     text: ({ name }) => `removed the channel ${name}`,
   })

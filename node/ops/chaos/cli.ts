@@ -35,8 +35,6 @@ export const register: Register = (program, io) => {
     examples(command, `kairos chaos ${kind} --for 30s`)
   }
   routeVerb(chaos, io, stopFault, {
-    name: 'stop',
-    description: 'end the fault that is under way',
     examples: ['kairos chaos stop'],
     text: ({ fault }) => (fault === null ? 'no fault is under way' : printable(`ended: ${fault}`)),
   })

@@ -1,11 +1,12 @@
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Option, type Command } from 'commander'
+import { Option } from 'commander'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { nodeWordPairs, readBounded, trustFlags, type TrustFlags } from '../../mesh/chain/index.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { countArgument, defaultVerb, examples, type Register } from '../../base/cli/program.ts'
+import { routeVerb } from '../../base/cli/route-verb.ts'
 import { list, printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { askWithout, proveStable, releaseStop, showStable, type StableDocument } from './routes.ts'
@@ -45,7 +46,11 @@ export const register: Register = (program, io) => {
     .option('--from <height>', 'with -o: start the proof at this epoch, for a verifier who has it', countArgument(1))
     .action((flags: Flags) => run(io, flags))
   examples(check, 'kairos stable check --without alpha-2 --dry-run')
-  registerRelease(stable, io)
+  routeVerb(stable, io, releaseStop, {
+    flags: { peer: { value: 'node' } },
+    examples: ['kairos stable release alpha-2'],
+    text: ({ name, hadLease }) => printable(hadLease ? `the lease of ${name} has ended` : `${name} has no lease`),
+  })
   const verify = stable.command('verify <file>').description('verify a file of `kairos stable -o`; no node is needed')
   trustFlags(verify).action(async (file: string, flags: TrustFlags) => {
     const { verifyTrusting } = await import('../../mesh/chain/index.ts')
@@ -55,18 +60,6 @@ export const register: Register = (program, io) => {
     await io.document(verified, () => verifiedText(verified) + list(nodeWordPairs(verified.trustedNode)))
   })
   examples(verify, 'kairos stable verify stable.proof --genesis genesis.json')
-}
-
-function registerRelease(stable: Command, io: Io): void {
-  const release = stable
-    .command('release <node>')
-    .description('give back the lease of a node that will not be stopped after all')
-    .action(async (peer: string) => {
-      const document = await createClient(io).ask(releaseStop, { peer })
-      const { name, hadLease } = document
-      await io.document(document, () => printable(hadLease ? `the lease of ${name} has ended` : `${name} has no lease`))
-    })
-  examples(release, 'kairos stable release alpha-2')
 }
 
 async function run(io: Io, flags: Flags): Promise<void> {

@@ -5,8 +5,6 @@ import { releaseMember } from './routes.ts'
 
 export const register: Register = (members, io) => {
   routeVerb(members, io, releaseMember, {
-    name: 'release',
-    arguments: ['peer'],
     description: 'end the quarantine of a member (peer id or name) that kept losing contact',
     examples: ['kairos member release alpha-2'],
     text: ({ name, wasQuarantined }) =>

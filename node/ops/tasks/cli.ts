@@ -22,8 +22,6 @@ export const register: Register = (program, io) => {
     },
   })
   routeVerb(tasks, io, runTask, {
-    name: 'run',
-    arguments: ['name'],
     description: 'run a task now and wait for it; exit code 1 if it fails',
     examples: ['kairos task run repair'],
     text: ({ name, durationMs, error }) =>

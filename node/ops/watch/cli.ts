@@ -27,10 +27,9 @@ export const register: Register = (program, io) => {
     description: 'list the current alerts of this node and its cell',
     examples: ['kairos alert ls --json'],
     ownView: { what: 'alerts', roles: ['light', 'witness', 'relay'] },
-    text: listText,
+    text: (document, width, _, role) => listText(document, width, role),
   })
   routeVerb(alerts, io, listChanges, {
-    name: 'history',
     description: 'list what has fired, resolved or been silenced',
     examples: ['kairos alert history --limit 200'],
     flags: { limit: { short: '-n' } },
@@ -49,15 +48,10 @@ export const register: Register = (program, io) => {
   registerTo(alerts, io)
   registerSilence(alerts, io)
   routeVerb(alerts, io, unsilenceAlert, {
-    name: 'unsilence',
-    arguments: ['id'],
-    description: 'end a silence',
     examples: ['kairos alert unsilence stalled/heat'],
     text: ({ id }) => `${id} is no longer silenced`,
   })
   routeVerb(alerts, io, relearnSeries, {
-    name: 'relearn',
-    arguments: ['name'],
     description: 'forget what is usual for a series, and which of its sites were in step',
     examples: ['kairos alert relearn heat'],
     text: ({ name }) => `${printable(name)} is learning again`,

@@ -65,7 +65,6 @@ export const register: Register = (program, io) => {
     text: formatKept,
   })
   routeVerb(command, io, sealMemory, {
-    name: 'seal',
     description: 'pin the newest entries of the journals now',
     examples: ['kairos memory seal'],
     text: formatKept,

@@ -23,17 +23,13 @@ export const register: Register = (program, io) => {
       else await io.document(rows, (width) => witnessText(rows, width))
     })
   examples(command, 'kairos witness ls --json')
-  const status = witness
-    .command('status')
-    .description('check this node’s own journal, and show its four layers and its observed uptime')
-    .action(async () => {
-      const observed = await createClient(io).ask(showWitnessStatus)
-      if (observed.problems.some(isFault)) io.exitCode = EXIT.unhealthy
-      await io.document(observed, () => statusText(observed))
-    })
-  examples(status, 'kairos witness status')
+  routeVerb(witness, io, showWitnessStatus, {
+    description: 'check this node’s own journal, and show its four layers and its observed uptime',
+    examples: ['kairos witness status'],
+    text: (observed) => statusText(observed),
+    exitCode: ({ problems }) => (problems.some(isFault) ? EXIT.unhealthy : EXIT.ok),
+  })
   routeVerb(witness, io, showWitnessKey, {
-    name: 'key',
     description: 'print the key that verifies this witness’s signatures',
     examples: ['kairos witness key'],
     text: ({ key }) => `${key}\n`,

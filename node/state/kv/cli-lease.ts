@@ -45,7 +45,6 @@ export function registerLeases(kv: Command, io: Io): void {
   examples(renew, `kairos kv lease renew ${ID} --keep`)
   routeVerb(lease, io, getLease, {
     name: 'show',
-    arguments: ['id'],
     description: 'show the remaining time of a lease, and its keys',
     examples: [`kairos kv lease show ${ID}`],
     text: ({ id, ttl, grantedTtl, keys }) =>
@@ -58,8 +57,6 @@ export function registerLeases(kv: Command, io: Io): void {
     text: ({ leases }) => leases.join('\n'),
   })
   routeVerb(lease, io, revokeLease, {
-    name: 'revoke',
-    arguments: ['id'],
     description: 'end a lease and delete its keys',
     examples: [`kairos kv lease revoke ${ID}`],
     text: ({ id }) => `lease ${id} is revoked`,

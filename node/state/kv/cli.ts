@@ -42,28 +42,20 @@ export const register: Register = (program, io) => {
   registerLeases(kv, io)
   registerTransfer(kv, io)
   routeVerb(kv, io, compactKeys, {
-    name: 'compact',
-    arguments: ['revision'],
-    description: 'discard the history before a revision',
     examples: ['kairos kv compact 1200'],
     text: ({ compactRevision }) => `the history before revision ${compactRevision} is discarded`,
   })
   routeVerb(kv, io, defragmentKeys, {
-    name: 'defrag',
-    description: 'return the room of deleted keys and compacted history to this node’s disk',
     examples: ['kairos kv defrag'],
     text: ({ bytesBefore, bytes }) =>
       `the cell’s files took ${humanSize(bytesBefore)}, and now take ${humanSize(bytes)}`,
   })
   routeVerb(kv, io, advanceKeys, {
-    name: 'advance',
-    arguments: ['revision'],
     description: 'move the store past a revision that clients have seen elsewhere, and discard its history',
     examples: ['kairos kv advance 48000000'],
     text: ({ revision }) => `the store is at revision ${revision}`,
   })
   routeVerb(kv, io, showKeyStatus, {
-    name: 'status',
     description: 'show the revision and the size of the store',
     examples: ['kairos kv status'],
     text: (status) =>

@@ -7,25 +7,18 @@ export const register: Register = (program, io) => {
   const space = program.command('space').description('manage the spaces that hold registers')
   examples(space, 'kairos space create crew', 'kairos space ls')
   routeVerb(space, io, createSpace, {
-    name: 'create',
-    arguments: ['name'],
     flags: { writers: { value: 'cells' }, share: { value: 'cells' } },
-    description: 'create a space that only its writers may read, unless it is shared',
     examples: ['kairos space create crew --writers alpha,beta'],
     text: ({ name, writers }) => `the space ${name} can be written by ${writers.join(', ')}`,
   })
   routeVerb(space, io, changeSpace, {
-    name: 'set',
     arguments: ['name'],
     flags: { share: { value: 'cells' } },
-    description: 'set the cells that may read a space besides its writers',
     examples: ['kairos space set crew --share mesh', 'kairos space set crew --share none'],
     text: ({ name, audience }) =>
       `this cell shares the space ${name} with ${audience.join(', ') || 'its writers only'}`,
   })
   routeVerb(space, io, removeSpace, {
-    name: 'rm',
-    arguments: ['name'],
     description: 'remove a space and its registers from every node; this cannot be undone',
     examples: ['kairos space rm crew', 'kairos space rm crew --force'],
     text: ({ name }) => `removed the space ${name}`,

@@ -15,8 +15,6 @@ export const register: Register = (program, io) => {
   const reg = program.command('reg').description('read and write registers, which span cells and accept writes offline')
   examples(reg, 'kairos reg set crew/plan north', 'kairos reg get crew/plan')
   routeVerb(reg, io, routes.setRegister, {
-    name: 'set',
-    arguments: ['key', 'value'],
     flags: WAS,
     description: 'write a value over all values that this node has seen; the value - reads stdin',
     examples: ['kairos reg set crew/plan north', 'kairos reg set crew/plan north --with crew/ship=tern'],
@@ -24,10 +22,18 @@ export const register: Register = (program, io) => {
       given.value === '-' ? { ...given, value: await readText(io, '-', MAX_VALUE_BYTES) } : given,
     text: lineOf,
   })
-  registerGet(reg, io)
+  routeVerb(reg, io, routes.getRegister, {
+    description: 'print the value of a register, or all values after concurrent writes',
+    examples: ['kairos reg get crew/plan', 'kairos reg get crew/plan --json'],
+    text(document) {
+      const only = document.values.length === 1 ? document.values[0]!.value : null
+      if (only === null) return printable(valuesText(document))
+      // A single value goes to a pipe unchanged, so that scripts can use it.
+      return io.stdout.isTTY === true ? printableLines(only) : only
+    },
+  })
   routeVerb(reg, io, routes.listRegisters, {
     name: 'ls',
-    arguments: ['prefix'],
     flags: { after: { value: 'key' } },
     description: 'list the registers of a space, or those under a prefix',
     examples: ['kairos reg ls crew', 'kairos reg ls crew --conflicts'],
@@ -35,52 +41,25 @@ export const register: Register = (program, io) => {
     cut: ({ key }, { limit }, count) => (count === limit ? `there may be more: --after ${shellWord(key)}` : undefined),
   })
   routeVerb(reg, io, routes.removeRegister, {
-    name: 'rm',
-    arguments: ['key'],
     flags: WAS,
     description: 'delete the values that this node has seen; a concurrent write stays visible',
     examples: ['kairos reg rm crew/plan'],
     text: lineOf,
   })
   routeVerb(reg, io, routes.observeRegister, {
-    name: 'observe',
-    arguments: ['key'],
     flags: { ...WAS, pick: { value: 'value' } },
     description: 'resolve concurrent values by a rule; entangled keys take theirs from the same write',
     examples: ['kairos reg observe crew/plan --rule latest', 'kairos reg observe crew/plan --pick north'],
     text: lineOf,
   })
-  registerEntangle(reg, io)
+  routeVerb(reg, io, routes.entangleRegisters, {
+    flags: { keys: { value: 'keys...', help: 'SPACE/KEY' } },
+    description: 'link up to 16 keys of one space, so that they are written and observed together',
+    examples: ['kairos reg entangle crew/plan crew/ship', 'kairos reg entangle crew/plan --undo'],
+    text: ({ entangled }, _, { keys, undo }) =>
+      printable(undo ? `separated ${keys.join(', ')}` : `entangled ${entangled.join(', ')}`),
+  })
   registerWatch(reg, io)
-}
-
-function registerGet(parent: Command, io: Io): void {
-  const command = parent
-    .command('get')
-    .description('print the value of a register, or all values after concurrent writes')
-    .argument('<key>', 'SPACE/KEY')
-    .action(async (key: string) => {
-      const document = await createClient(io).ask(routes.getRegister, { key })
-      const only = document.values.length === 1 ? document.values[0]!.value : null
-      // A single value goes to a pipe unchanged, so that scripts can use it.
-      const shown = (value: string) => (io.stdout.isTTY === true ? printableLines(value) : value)
-      await io.document(document, () => (only === null ? printable(valuesText(document)) : shown(only)))
-    })
-  examples(command, 'kairos reg get crew/plan', 'kairos reg get crew/plan --json')
-}
-
-function registerEntangle(parent: Command, io: Io): void {
-  const command = parent
-    .command('entangle')
-    .description('link up to 16 keys of one space, so that they are written and observed together')
-    .argument('<keys...>', 'SPACE/KEY')
-    .option('--undo', 'separate these keys and all that are entangled with them')
-    .action(async (keys: string[], { undo }: { undo?: true }) => {
-      const document = await createClient(io).ask(routes.entangleRegisters, { keys, undo })
-      const text = undo ? `separated ${keys.join(', ')}` : `entangled ${document.entangled.join(', ')}`
-      await io.document(document, () => printable(text))
-    })
-  examples(command, 'kairos reg entangle crew/plan crew/ship', 'kairos reg entangle crew/plan --undo')
 }
 
 function registerWatch(parent: Command, io: Io): void {

@@ -28,8 +28,6 @@ export const register: Register = (program, io) => {
     text: ({ schemas }) => (schemas.length === 0 ? 'the cell has no schemas' : schemaTable(schemas)),
   })
   routeVerb(schema, io, routes.getSchema, {
-    name: 'get',
-    arguments: ['name'],
     flags: { at: { value: 'version' } },
     description: 'print a schema',
     examples: ['kairos schema get order', 'kairos schema get order --at 1'],
@@ -37,23 +35,15 @@ export const register: Register = (program, io) => {
   })
   registerCheck(schema, io)
   routeVerb(schema, io, routes.bindSchema, {
-    name: 'bind',
-    arguments: ['name', 'target'],
     description: 'check future values under a prefix against a schema',
     examples: ['kairos schema bind order topic:orders.'],
     text: rowText,
   })
   routeVerb(schema, io, routes.unbindSchema, {
-    name: 'unbind',
-    arguments: ['name', 'target'],
-    description: 'stop checking the values under a prefix',
     examples: ['kairos schema unbind order topic:orders.'],
     text: rowText,
   })
   routeVerb(schema, io, routes.removeSchema, {
-    name: 'rm',
-    arguments: ['name'],
-    description: 'remove a schema that is not bound, with all its versions',
     examples: ['kairos schema rm order'],
     text: ({ name }) => `removed ${name}`,
   })

@@ -42,8 +42,6 @@ export const register: Register = (program, io) => {
       ),
   })
   routeVerb(token, io, listActions, {
-    name: 'actions',
-    description: 'list the actions that a token can allow',
     examples: ['kairos token actions'],
     text: ({ actions }) => actions.map((one) => `${one.action}${one.takesPrefix ? '[:PREFIX]' : ''}`).join('\n'),
   })
@@ -58,8 +56,6 @@ export const register: Register = (program, io) => {
     })
   examples(refresh, 'kairos token refresh "$TOKEN"')
   routeVerb(token, io, revokeToken, {
-    name: 'revoke',
-    arguments: ['name'],
     description: 'revoke the tokens of a subject, or one token (or its id), with all tokens made from them',
     examples: ['kairos token revoke shop', 'kairos token revoke 5f0c2a9e41d7b368'],
     meant: async ({ name }) => ({ name: name.length > 150 ? readToken(name.trim()).id : name }),

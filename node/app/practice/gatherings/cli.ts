@@ -1,7 +1,6 @@
 import { InvalidArgumentError } from 'commander'
-import { createClient } from '../../../base/cli/client.ts'
 import { narrowTable } from '../../../base/cli/narrow.ts'
-import { durationArgument, examples, type Register } from '../../../base/cli/program.ts'
+import { durationArgument, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { humanDuration, printable } from '../../../base/cli/text.ts'
 import { parseDuration } from '../../../base/config/units.ts'
@@ -9,28 +8,25 @@ import { glyphMeant } from '../../../records/glyphs/index.ts'
 import { addGathering, cancelGathering, listGatherings, type Gathering } from './routes.ts'
 
 export const register: Register = (practice, io) => {
-  const gather = practice
-    .command('gather <glyph>')
-    .description('invite the mesh to practise a glyph together')
-    .requiredOption(
-      '--at <time>',
-      'such as 21:30 on this machine, 2027-03-01T12:00Z, now, or 10m from now',
-      startArgument,
-    )
-    .requiredOption('--for <duration>', 'how long it lasts, such as 10m', durationArgument)
-    .action(async (text: string, flags: { at: number; for: number }) => {
-      const client = createClient(io)
-      const one = await client.ask(addGathering, {
-        glyph: await glyphMeant(client, text),
-        at: flags.at,
-        seconds: flags.for,
-      })
-      await io.document(one, () => (io.flags.quiet ? one.id : `announced ${described(one)}`))
-      io.note('The Practice room of each page counts down to it; `kairos ui` opens the page.')
-    })
-  examples(gather, 'kairos practice gather resonance --at 21:30 --for 10m')
+  routeVerb(practice, io, addGathering, {
+    name: 'gather',
+    arguments: ['glyph'],
+    description: 'invite the mesh to practise a glyph together',
+    flags: {
+      glyph: { help: 'its name or CID' },
+      at: {
+        value: 'time',
+        help: 'such as 21:30 on this machine, 2027-03-01T12:00Z, now, or 10m from now',
+        parse: startArgument,
+      },
+      seconds: { name: 'for', value: 'duration', help: 'how long it lasts, such as 10m', parse: durationArgument },
+    },
+    examples: ['kairos practice gather resonance --at 21:30 --for 10m'],
+    meant: async (given, client) => ({ ...given, glyph: await glyphMeant(client, given.glyph) }),
+    text: (one) => (io.flags.quiet ? one.id : `announced ${described(one)}`),
+    after: () => io.note('The Practice room of each page counts down to it; `kairos ui` opens the page.'),
+  })
   routeVerb(practice, io, listGatherings, {
-    name: 'gatherings',
     description: 'list the gatherings of the mesh',
     examples: ['kairos practice gatherings'],
     isTable: true,
@@ -46,9 +42,6 @@ export const register: Register = (practice, io) => {
     },
   })
   routeVerb(practice, io, cancelGathering, {
-    name: 'cancel',
-    arguments: ['id'],
-    description: 'withdraw a gathering that this node has announced',
     examples: ['kairos practice cancel 3f9a1c07'],
     text: (one) => `cancelled ${described(one)}`,
   })

@@ -37,8 +37,6 @@ export const register: Register = (program, io) => {
     text: ({ reminders }, width) => (reminders.length === 0 ? 'this node has no reminders' : tableOf(reminders, width)),
   })
   routeVerb(practice, io, removeReminder, {
-    name: 'rm',
-    arguments: ['id'],
     description: 'remove a reminder; a calendar that has imported it keeps its copy',
     examples: ['kairos practice rm 3f9a1c07'],
     text: (reminder) => printable(`removed ${described(reminder)}`),

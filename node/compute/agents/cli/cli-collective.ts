@@ -49,48 +49,38 @@ export const register: Register = (program, io) => {
     },
   })
   routeVerb(group, io, route.scaleCollective, {
-    name: 'scale',
-    description: 'change the number of members; those that are removed lose their state',
-    arguments: ['name', 'count'],
     examples: ['kairos collective scale jury 64'],
     text: sizeText,
   })
   registerScaling(group, io)
-  registerRemoval(group, io)
+  routeVerb(group, io, route.stopCollective, {
+    name: 'rm',
+    description: 'remove all members, and delete their state',
+    examples: ['kairos collective rm jury'],
+    warning: ({ name }) => printable(`The state of all members of ${name} will be deleted.`),
+    text: ({ name, members }) => `removed ${name} and deleted the state of ${counted(members, 'member')}`,
+  })
 }
 
 function registerScaling(group: Command, io: Io): void {
   routeVerb(group, io, route.autoscaleCollective, {
-    name: 'autoscale',
     description: 'scale between bounds by the waiting messages; no member loses its state',
-    arguments: ['name'],
     examples: ['kairos collective autoscale jury --min 2 --max 32', 'kairos collective autoscale jury --off'],
     text: sizeText,
   })
-  const send = group
-    .command('send')
-    .description('queue a message for one member of a collective that scales by itself')
-    .argument('<name>', 'the collective')
-    .argument('<method>', 'a method of its script')
-    .argument('[json]', 'the argument; - reads it from stdin')
-    .option('--id <id>', 'a message with the same id counts once within five minutes')
+  const send = parts
+    .messageVerb(
+      group,
+      'send',
+      'the collective',
+      'queue a message for one member of a collective that scales by itself',
+    )
     .action(async (name: string, method: string, json: string | undefined, { id }: { id?: string }) => {
       const message = await parts.messageFrom(io, method, json, id)
       const sent = await createClient(io).ask(route.sendToCollective, { name, ...message })
       await io.document(sent, () => (sent.isRepeated ? `${name} already has this message` : `sent to ${name}`))
     })
   examples(send, `kairos collective send jury rate '"text"'`)
-}
-
-function registerRemoval(group: Command, io: Io): void {
-  routeVerb(group, io, route.stopCollective, {
-    name: 'rm',
-    description: 'remove all members, and delete their state',
-    arguments: ['name'],
-    examples: ['kairos collective rm jury'],
-    warning: ({ name }) => printable(`The state of all members of ${name} will be deleted.`),
-    text: ({ name, members }) => `removed ${name} and deleted the state of ${counted(members, 'member')}`,
-  })
 }
 
 function registerStart(parent: Command, io: Io): void {
@@ -151,16 +141,11 @@ function verdictText({ vote, isDecided, answer, asked, votes, tally, answers, mi
 
 function registerAsk(parent: Command, io: Io): void {
   type Flags = { vote: route.Verdict['vote']; each?: string; id?: string; pin?: true }
-  const ask = parent
-    .command('ask')
-    .description('ask all members, and gather their answers until --timeout (30s)')
-    .argument('<name>', 'the collective')
-    .argument('<method>', 'a method of its script')
-    .argument('[json]', 'the argument; - reads it from stdin')
+  const ask = parts
+    .messageVerb(parent, 'ask', 'the collective', 'ask all members, and gather their answers until --timeout (30s)')
     .addOption(new Option('--vote <reducer>', 'how the answers become one').choices(route.VOTES).default('all'))
     .option('--each <file>', 'deal out the items of a JSON array, or of JSON lines; - is stdin')
     .option('--pin', 'keep the question, the answers and the result under a CID')
-    .option('--id <id>', 'a question with the same id counts once within five minutes')
     .action(async (name: string, method: string, json: string | undefined, { vote, each, id, pin }: Flags) => {
       const items = each === undefined ? {} : { each: await itemsOf(io, each) }
       const params = {

@@ -132,6 +132,17 @@ export function parseJson(what: string, text: string): unknown {
 /** Formatted JSON may be much longer than the message that it becomes. */
 const MAX_ARGUMENT_BYTES = 1_048_576
 
+/** Adds a verb that sends a message to `whom`. */
+export function messageVerb(parent: Command, name: string, whom: string, description: string): Command {
+  return parent
+    .command(name)
+    .description(description)
+    .argument('<name>', whom)
+    .argument('<method>', 'a method of its script')
+    .argument('[json]', 'the argument; - reads it from stdin')
+    .option('--id <id>', 'a message with the same id counts once within five minutes')
+}
+
 /** Every message of the command line has an id, so that the node can repeat it when the agent moves. */
 export async function messageFrom(io: Io, method: string, json: string | undefined, id: string = randomUUID()) {
   const text = json === '-' ? await readText(io, json, MAX_ARGUMENT_BYTES) : json

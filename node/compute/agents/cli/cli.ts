@@ -10,7 +10,6 @@ import * as parts from './cli-parts.ts'
 import * as route from '../routes.ts'
 
 const FOLLOW_MS = 500
-const ID_HELP = 'a message with the same id counts once within five minutes'
 
 export const register: Register = (program, io) => {
   const agent = program.command('agent').description('run programs with a mailbox and durable state')
@@ -22,10 +21,49 @@ export const register: Register = (program, io) => {
   )
   registerStart(agent, io)
   registerMessages(agent, io)
-  registerViews(agent, io)
+  routeVerb(agent, io, route.listAgents, {
+    name: 'ls',
+    description: 'list the agents, where they run and how they are',
+    examples: ['kairos agent ls', 'kairos agent ls --collective jury'],
+    text({ agents }) {
+      if (agents.length === 0) return 'no agents; `kairos collective ls` lists the collectives'
+      const counts = (one: route.AgentRow): string[] => [one.steps, one.waiting, one.failed].map(String)
+      const rows = agents.map((one) => [one.name, one.node, one.state, ...counts(one), one.reason ?? ''])
+      return table(['NAME', 'NODE', 'STATE', 'STEPS', 'WAITING', 'FAILED', 'REASON'], rows)
+    },
+  })
+  routeVerb(agent, io, route.showAgent, {
+    name: 'show',
+    description: 'show the settings, state and timers of an agent',
+    examples: ['kairos agent show counter'],
+    isTable: true,
+    text: ({ agent, state, timers }, width) =>
+      list([
+        ['node', printable(`${agent.node}, ${agent.state}${agent.reason === null ? '' : `: ${agent.reason}`}`)],
+        ['script', agent.code],
+        ...Object.entries(agent.settings).map(([key, value]): [string, string] => [key, parts.shown(value)]),
+        ['state', shortened(parts.shown(state), width)],
+        ...timers.map(({ name, at }): [string, string] => ['timer', printable(`${name} at ${at}`)]),
+      ]),
+  })
+  routeVerb(agent, io, route.listFailed, {
+    description: 'list the messages and effects that were set aside',
+    examples: ['kairos agent failed counter'],
+    text({ failed }) {
+      const rows = failed.map((one) => [one.id, one.time, one.method, parts.shown(one.arg).slice(0, 40), one.reason])
+      return rows.length === 0 ? 'nothing was set aside' : table(['ID', 'TIME', 'METHOD', 'ARGUMENT', 'REASON'], rows)
+    },
+  })
   registerLogs(agent, io)
   registerChanges(agent, io)
-  registerRemoval(agent, io)
+  routeVerb(agent, io, route.stopAgent, {
+    name: 'rm',
+    description: 'remove an agent, and delete its state, timers and messages',
+    examples: ['kairos agent rm counter'],
+    warning: ({ name }) => printable(`The state, timers and messages of ${name} will be deleted.`),
+    text: ({ name, unhandled }) =>
+      `removed ${name} and deleted its state${unhandled === 0 ? '' : ` and ${counted(unhandled, 'waiting message')}`}`,
+  })
   registerTest(agent, io)
   registerNew(agent, io)
 }
@@ -54,14 +92,7 @@ function registerStart(parent: Command, io: Io): void {
 }
 
 function registerMessages(parent: Command, io: Io): void {
-  const verb = (name: string, description: string): Command =>
-    parent
-      .command(name)
-      .description(description)
-      .argument('<name>', 'the agent')
-      .argument('<method>', 'a method of its script')
-      .argument('[json]', 'the argument; - reads it from stdin')
-      .option('--id <id>', ID_HELP)
+  const verb = (name: string, description: string): Command => parts.messageVerb(parent, name, 'the agent', description)
   type Given = [name: string, method: string, json: string | undefined, flags: { id?: string }]
   const ask = verb('ask', 'call a method and print its reply').action(
     async (...[name, method, json, { id }]: Given) => {
@@ -80,45 +111,6 @@ function registerMessages(parent: Command, io: Io): void {
     if (sent.suspension !== undefined) io.note(`the message waits: ${name} is ${sent.suspension}`)
   })
   examples(send, 'kairos agent send counter add 2 --id order-17')
-}
-
-function registerViews(parent: Command, io: Io): void {
-  routeVerb(parent, io, route.listAgents, {
-    name: 'ls',
-    description: 'list the agents, where they run and how they are',
-    examples: ['kairos agent ls', 'kairos agent ls --collective jury'],
-    text({ agents }) {
-      if (agents.length === 0) return 'no agents; `kairos collective ls` lists the collectives'
-      const counts = (one: route.AgentRow): string[] => [one.steps, one.waiting, one.failed].map(String)
-      const rows = agents.map((one) => [one.name, one.node, one.state, ...counts(one), one.reason ?? ''])
-      return table(['NAME', 'NODE', 'STATE', 'STEPS', 'WAITING', 'FAILED', 'REASON'], rows)
-    },
-  })
-  routeVerb(parent, io, route.showAgent, {
-    name: 'show',
-    description: 'show the settings, state and timers of an agent',
-    arguments: ['name'],
-    examples: ['kairos agent show counter'],
-    isTable: true,
-    text: ({ agent, state, timers }, width) =>
-      list([
-        ['node', printable(`${agent.node}, ${agent.state}${agent.reason === null ? '' : `: ${agent.reason}`}`)],
-        ['script', agent.code],
-        ...Object.entries(agent.settings).map(([key, value]): [string, string] => [key, parts.shown(value)]),
-        ['state', shortened(parts.shown(state), width)],
-        ...timers.map(({ name, at }): [string, string] => ['timer', printable(`${name} at ${at}`)]),
-      ]),
-  })
-  routeVerb(parent, io, route.listFailed, {
-    name: 'failed',
-    description: 'list the messages and effects that were set aside',
-    arguments: ['name'],
-    examples: ['kairos agent failed counter'],
-    text({ failed }) {
-      const rows = failed.map((one) => [one.id, one.time, one.method, parts.shown(one.arg).slice(0, 40), one.reason])
-      return rows.length === 0 ? 'nothing was set aside' : table(['ID', 'TIME', 'METHOD', 'ARGUMENT', 'REASON'], rows)
-    },
-  })
 }
 
 function registerLogs(parent: Command, io: Io): void {
@@ -143,43 +135,24 @@ function registerLogs(parent: Command, io: Io): void {
 
 function registerChanges(parent: Command, io: Io): void {
   routeVerb(parent, io, route.retryFailed, {
-    name: 'retry',
     description: 'queue what was set aside again, or drop it',
     arguments: ['name', 'id'],
     examples: ['kairos agent retry counter', 'kairos agent retry counter 1f --drop'],
     text: ({ count, isDropped }) => `${isDropped ? 'dropped' : 'queued'} ${counted(count, 'message')}`,
   })
   routeVerb(parent, io, route.moveAgent, {
-    name: 'move',
     description: 'move an agent to a member of the cell, by default the one with the fewest agents',
     arguments: ['name', 'node'],
     examples: ['kairos agent move counter beta'],
     text: ({ name, node }) => printable(`${name} runs on ${node}`),
   })
   routeVerb(parent, io, route.pauseAgent, {
-    name: 'pause',
     description: 'pause an agent; it keeps its state, and messages wait in its mailbox',
-    arguments: ['name'],
     examples: ['kairos agent pause counter'],
     text: ({ name }) => `paused ${name}`,
   })
   routeVerb(parent, io, route.resumeAgent, {
-    name: 'resume',
-    description: 'let a paused agent run again',
-    arguments: ['name'],
     examples: ['kairos agent resume counter'],
     text: ({ name }) => `resumed ${name}`,
-  })
-}
-
-function registerRemoval(parent: Command, io: Io): void {
-  routeVerb(parent, io, route.stopAgent, {
-    name: 'rm',
-    description: 'remove an agent, and delete its state, timers and messages',
-    arguments: ['name'],
-    examples: ['kairos agent rm counter'],
-    warning: ({ name }) => printable(`The state, timers and messages of ${name} will be deleted.`),
-    text: ({ name, unhandled }) =>
-      `removed ${name} and deleted its state${unhandled === 0 ? '' : ` and ${counted(unhandled, 'waiting message')}`}`,
   })
 }

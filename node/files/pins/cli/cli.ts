@@ -47,6 +47,7 @@ import { counted, printable, shellWord } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
 import { showVerify } from '../../content/index.ts'
 import { peerFlag } from '../../../base/cli/peer-flag.ts'
+import { routeVerb } from '../../../base/cli/route-verb.ts'
 
 export const register: Register = (program, io) => {
   const pin = program.command('pin').description('manage pins, the content that the cell keeps')
@@ -460,18 +461,16 @@ function queryOf({
 }
 
 function registerRecover(pin: Command, io: Io): void {
-  const command = pin
-    .command('recover [cid]')
-    .description('retry one failed pin, or all of them, immediately')
-    .option('--local', 'only on this node')
-    .action(async (text: string | undefined, { local }: { local?: true }) => {
-      const client = createClient(io)
-      const path = text === undefined ? undefined : await contentMeant(client, text)
-      const document = await client.ask(recoverPins, { path, local })
-      const { recovered } = document
-      await io.document(document, () => `${recovered} ${recovered === 1 ? 'is' : 'are'} tried again`)
-    })
-  examples(command, 'kairos pin recover', `kairos pin recover ${CID} --local`)
+  routeVerb(pin, io, recoverPins, {
+    arguments: ['path'],
+    flags: { path: { value: 'cid' }, local: { help: 'only on this node' } },
+    examples: ['kairos pin recover', `kairos pin recover ${CID} --local`],
+    meant: async ({ path, local }, client) => ({
+      path: path === undefined ? path : await contentMeant(client, path),
+      local,
+    }),
+    text: ({ recovered }) => `${recovered} ${recovered === 1 ? 'is' : 'are'} tried again`,
+  })
 }
 
 function registerVerify(pin: Command, io: Io): void {
@@ -487,18 +486,17 @@ function registerVerify(pin: Command, io: Io): void {
 }
 
 function registerPlan(pin: Command, io: Io): void {
-  const command = staleFlag(longFlag(pin.command('plan'), io), io)
-    .description('show which copies repair and rebalancing would move, and why; nothing is changed')
-    .option('--limit <n>', 'how many moves and short pins to list; 1000 of each by default', countArgument(1))
-    .action(async ({ limit }: { limit?: number }) => {
-      const client = createClient(io)
-      const document = await client.ask(planRepairs, { limit })
-      const role = noteOwnView(io, await askRole(client), OWN_PINS)
-      await io.document(document, (width) => (role === undefined ? planText(document, width) : ''))
-      const { moves, short, lacking = [], more, moreShort = 0 } = document
-      if (more + moreShort === 0 || io.flags.json) return
+  routeVerb(pin, io, planRepairs, {
+    description: 'show which copies repair and rebalancing would move, and why; nothing is changed',
+    flags: { limit: { help: 'how many moves and short pins to list; 1000 of each by default' } },
+    examples: ['kairos pin plan', 'kairos pin plan --json'],
+    isTable: true,
+    ownView: OWN_PINS,
+    text: (document, width, _, role) => (role === undefined ? planText(document, width) : ''),
+    cut({ moves, short, lacking = [], more, moreShort = 0 }) {
+      if (more + moreShort === 0 || io.flags.json) return undefined
       const all = Math.max(moves.length + more, (lacking.length || short.length) + moreShort)
-      noteCut(io, `there are ${more} more moves and ${moreShort} more short pins: --limit ${all}`)
-    })
-  examples(command, 'kairos pin plan', 'kairos pin plan --json')
+      return `there are ${more} more moves and ${moreShort} more short pins: --limit ${all}`
+    },
+  })
 }

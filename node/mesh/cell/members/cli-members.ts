@@ -32,58 +32,40 @@ export const register: Register = (program, io) => {
     text: (listed, width) => membersText(listed.members, width) + othersText(listed, width),
   })
   routeVerb(members, io, removeMember, {
-    name: 'rm',
-    arguments: ['peer'],
     description: 'remove a member (peer id or name) and permanently revoke its certificate',
     examples: [`kairos member rm ${PEER}`, 'kairos member rm alpha-2 --stolen --reason "disk stolen"'],
     text: removalText,
   })
   routeVerb(members, io, grantRight, {
-    name: 'grant',
-    arguments: ['peer', 'right'],
     description: 'let a member invite other nodes into the cell; a majority of the cell must be running',
     examples: ['kairos member grant alpha-2 issue'],
     text: grantText,
   })
   routeVerb(members, io, renameMember, {
-    name: 'rename',
-    arguments: ['peer', 'name'],
     description: 'give a node of this cell (peer id or name) another name; its readings and proofs stay valid',
     examples: ['kairos member rename alpha-2 cellar'],
     text: ({ before, name }) => printable(`${before} is now called ${name}`),
   })
   registerLabel(members, io)
-  registerSleep(members, io)
-  routeVerb(members, io, drainMember, {
-    name: 'drain',
-    arguments: ['peer'],
-    description: 'move all copies off a member (peer id or name) and allocate no new ones to it',
-    examples: ['kairos member drain alpha-2'],
-    text: drainText,
-  })
-  routeVerb(members, io, undrainMember, {
-    name: 'undrain',
-    arguments: ['peer'],
-    description: 'stop draining a member (peer id or name)',
-    examples: ['kairos member undrain alpha-2'],
-    text: drainText,
-  })
-}
-
-function registerSleep(members: Command, io: Io): void {
   routeVerb(members, io, markSleeping, {
-    name: 'sleeps',
-    arguments: ['peer'],
     description: 'let a member (peer id or name) be off at any time; it keeps copies, but gives up its vote',
     examples: ['kairos member sleeps laptop'],
     text: sleepsText,
   })
   routeVerb(members, io, markAlwaysOn, {
-    name: 'always-on',
-    arguments: ['peer'],
     description: 'give a member that sleeps (peer id or name) a vote again',
     examples: ['kairos member always-on laptop'],
     text: sleepsText,
+  })
+  routeVerb(members, io, drainMember, {
+    description: 'move all copies off a member (peer id or name) and allocate no new ones to it',
+    examples: ['kairos member drain alpha-2'],
+    text: drainText,
+  })
+  routeVerb(members, io, undrainMember, {
+    description: 'stop draining a member (peer id or name)',
+    examples: ['kairos member undrain alpha-2'],
+    text: drainText,
   })
 }
 

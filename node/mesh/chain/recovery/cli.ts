@@ -1,6 +1,3 @@
-import type { Command } from 'commander'
-import { createClient } from '../../../base/cli/client.ts'
-import type { Io } from '../../../base/cli/io.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { list, printable } from '../../../base/cli/text.ts'
@@ -22,38 +19,25 @@ export const register: Register = (program, io) => {
     text: recoveryText,
     exitCode: ({ state }) => (state === 'running' ? EXIT.ok : EXIT.unhealthy),
   })
-  registerRecover(chain, io)
+  routeVerb(chain, io, recoverChain, {
+    description:
+      'resume a halted chain without operators that are permanently gone; each remaining operator must run this',
+    flags: { without: { value: 'cells...' }, accept: { value: 'peers...' } },
+    examples: ['kairos chain recover --without gamma delta', `kairos chain recover --accept ${PEER}`],
+    text: recoveryText,
+    exitCode: exitCodeOf,
+  })
   routeVerb(chain, io, cancelRecovery, {
-    name: 'cancel',
     description: 'withdraw from a recovery that this cell has not signed yet, and vote again',
     examples: ['kairos chain cancel'],
     text: recoveryText,
   })
   routeVerb(chain, io, followRecovery, {
-    name: 'follow',
-    arguments: ['checkpoint'],
     description:
       'catch up from a checkpoint, or follow the recovery that it names; the other nodes of a full node’s cell do the same',
     examples: [`kairos chain follow ${CHECKPOINT}`],
     text: recoveryText,
   })
-}
-
-function registerRecover(chain: Command, io: Io): void {
-  const command = chain
-    .command('recover')
-    .description(
-      'resume a halted chain without operators that are permanently gone; each remaining operator must run this',
-    )
-    .option('--without <cells...>', 'the cells of the operators that are permanently gone')
-    .option('--accept <peers...>', 'nodes that may represent a recovered or restored cell')
-    .action(async ({ without = [], accept = [] }: { without?: string[]; accept?: string[] }) => {
-      const cells = without.flatMap((given) => given.split(','))
-      const document = await createClient(io).ask(recoverChain, { without: cells, accept })
-      io.exitCode = exitCodeOf(document)
-      await io.document(document, (width) => recoveryText(document, width))
-    })
-  examples(command, 'kairos chain recover --without gamma delta', `kairos chain recover --accept ${PEER}`)
 }
 
 /** This operator has done its part if the recovery waits only for other operators to run the command. */

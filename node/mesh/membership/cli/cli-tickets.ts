@@ -3,7 +3,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { advise, noteCut, type Io } from '../../../base/cli/io.ts'
 import { examples } from '../../../base/cli/program.ts'
-import { staleFlag } from '../../../base/cli/stale.ts'
+import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { printable, someOf, table } from '../../../base/cli/text.ts'
 import { listOpenTickets, TICKET_ID, voidTicket, type TicketList } from '../routes.ts'
 
@@ -13,18 +13,15 @@ const GAPS: Readonly<Record<TicketList['gaps'][number]['reason'], string>> = {
 }
 
 export function registerTickets(invite: Command, io: Io): void {
-  const listing = invite
-    .command('ls')
-    .description('list the tickets of this cell that can still admit a node')
-    .action(async () => {
-      const document = await createClient(io).ask(listOpenTickets)
-      const { tickets, gaps } = document
-      await io.document(document, () => (tickets.length === 0 ? '' : describe(document)))
+  routeVerb(invite, io, listOpenTickets, {
+    name: 'ls',
+    examples: ['kairos invite ls'],
+    text: (document) => (document.tickets.length === 0 ? '' : describe(document)),
+    after({ tickets, gaps }) {
       if (tickets.length + gaps.length === 0) io.note('No ticket is open.')
       for (const { name, reason } of gaps) noteCut(io, `The list may lack tickets of ${name}, which ${GAPS[reason]}.`)
-    })
-  staleFlag(listing, io)
-  examples(listing, 'kairos invite ls')
+    },
+  })
   const removing = invite
     .command('rm')
     .description('void a ticket on every node of the cell; the nodes that have joined with it stay')

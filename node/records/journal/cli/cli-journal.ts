@@ -25,14 +25,11 @@ export const register: Register = (program, io) => {
   registerList(journal, io)
   registerTail(journal, io)
   routeVerb(journal, io, journalStatus, {
-    name: 'head',
     description: 'show the size of the journal and the witnesses that have signed it',
     examples: ['kairos journal head'],
     text: headText,
   })
   routeVerb(journal, io, orderEntries, {
-    name: 'order',
-    arguments: ['first', 'second'],
     description: 'show which of two entries provably came first',
     examples: ['kairos journal order one#12 two#40'],
     text: orderText,

@@ -13,7 +13,6 @@ type Listed = DocumentOf<typeof listSignalEvents>
 
 export function registerEvents(signal: Command, io: Io): void {
   routeVerb(signal, io, listSignalEvents, {
-    name: 'events',
     description:
       'list the events of a signal that the mesh or single sites have signed, each with the epoch that proves it',
     examples: ['kairos signal events mains'],

@@ -66,7 +66,7 @@ describe('path parameters and methods', () => {
     expect(paths['/echo'].get.responses).to.have.keys('101', 'default')
   })
 
-  it('makes verbs whose arguments are the parameters in the path', async () => {
+  it('makes verbs whose arguments are the required parameters', async () => {
     const run = async (name, ...args) => {
       const streams = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough(), env: {} }
       const io = createIo(streams, () => ({ api: node.url, token: TOKEN }), new AbortController().signal)
@@ -80,7 +80,7 @@ describe('path parameters and methods', () => {
       await program.parseAsync([name, ...args], { from: 'user' })
       return JSON.parse(streams.stdout.read())
     }
-    expect(await run('put', 'a/b?c', '--text', 'd')).to.include({ route: 'put', key: 'a/b?c', text: 'd' })
+    expect(await run('put', 'a/b?c', 'd')).to.include({ route: 'put', key: 'a/b?c', text: 'd' })
     expect(await run('remove', '100%', '--force')).to.include({ route: 'remove', key: '100%', force: true })
     expect(await run('rpc', '--arg', 'a,b')).to.deep.include({ arg: ['a', 'b'] })
     expect(await run('remove', '..').catch(({ code }) => code)).to.equal('E_PARAMETER')

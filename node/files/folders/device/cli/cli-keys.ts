@@ -85,7 +85,6 @@ export function keyVerbs(folder: Command, io: Io): void {
   })
   routeVerb(group, io, revokeFolderKey, {
     name: 'revoke',
-    description: 'revoke a further recovery key, so that it opens no later change',
     examples: ['kairos folder key revoke photos 3f9a1c0b77de'],
     warning: ({ name, key }) => `The key ${key} will no longer recover ${name}.`,
     text({ key, warnings }) {

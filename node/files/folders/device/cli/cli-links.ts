@@ -1,8 +1,5 @@
 import type { Command } from 'commander'
-import { createClient } from '../../../../base/cli/client.ts'
 import { advise, type Io } from '../../../../base/cli/io.ts'
-import { spelled } from '../../../../base/cli/typed-words.ts'
-import { durationArgument, examples } from '../../../../base/cli/program.ts'
 import { routeVerb } from '../../../../base/cli/route-verb.ts'
 import { humanSize, printable, table } from '../../../../base/cli/text.ts'
 import { addFolderLink, listFolderLinks, revokeFolderLink, type LinkRow } from '../link-routes.ts'
@@ -16,23 +13,19 @@ const rowOf = ({ link, expires, maker, makerName, size, path }: LinkRow): string
 ]
 
 export function linkVerbs(folder: Command, io: Io): void {
-  const make = folder
-    .command('link')
-    .description('print a link with which anybody can download one file')
-    .argument('<name>', 'the name or id of the folder')
-    .argument('<path>', 'a file in the folder')
-    .option('--for <duration>', 'the link ends after this long, at most 90d; 7d by default', durationArgument)
-    .action(async (name: string, path: string, flags: { for?: number }) => {
-      const made = await createClient(io).ask(addFolderLink, { name, path, expiresInSeconds: flags.for })
-      await io.document(made, () => printable(made.url))
+  routeVerb(folder, io, addFolderLink, {
+    name: 'link',
+    flags: { expiresInSeconds: { name: 'for', help: 'the link ends after this long, at most 90d; 7d by default' } },
+    description: 'print a link with which anybody can download one file',
+    examples: ['kairos folder link photos 2025/beach.jpg', 'kairos folder link photos film.mp4 --for 1d'],
+    text: ({ url }) => printable(url),
+    after({ expires, name, link }) {
       if (io.flags.json !== undefined) return
-      advise(io, `Anybody who has this link can download the file until ${made.expires}. It is shown only now.`)
-      advise(io, printable(`"kairos folder unlink ${made.name} ${made.link}" revokes it.`))
-    })
-  spelled(make, { expiresInSeconds: '--for' })
-  examples(make, 'kairos folder link photos 2025/beach.jpg', 'kairos folder link photos film.mp4 --for 1d')
+      advise(io, `Anybody who has this link can download the file until ${expires}. It is shown only now.`)
+      advise(io, printable(`"kairos folder unlink ${name} ${link}" revokes it.`))
+    },
+  })
   routeVerb(folder, io, listFolderLinks, {
-    name: 'links',
     description: 'list the links to files of a folder',
     examples: ['kairos folder links photos'],
     text: ({ links }) =>

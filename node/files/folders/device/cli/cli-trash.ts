@@ -39,7 +39,6 @@ export function trashVerbs(folder: Command, io: Io): void {
     text: ({ files }) => (files.length === 0 ? 'The trash is empty.' : listText(files)),
   })
   routeVerb(trash, io, routes.restoreFolderTrash, {
-    name: 'restore',
     arguments: ['name', 'file'],
     description: 'move files back into the folder, without replacing any file',
     examples: ['kairos folder trash restore photos 2025/beach.jpg', 'kairos folder trash restore photos'],
@@ -51,7 +50,6 @@ export function trashVerbs(folder: Command, io: Io): void {
   routeVerb(trash, io, routes.emptyFolderTrash, {
     name: 'empty',
     arguments: ['name', 'file'],
-    description: 'delete files in the trash for good',
     examples: ['kairos folder trash empty photos --stored', 'kairos folder trash empty photos 2025/beach.jpg'],
     warning: ({ stored }) =>
       stored

@@ -26,8 +26,6 @@ const failIfSkipped = ({ skipped }: routes.Extracted): ExitCode => (skipped.leng
 function syncVerbs(folder: Command, io: Io): void {
   addVerb(folder, io)
   const join = routeVerb(folder, io, routes.joinFolder, {
-    name: 'join',
-    arguments: ['name', 'directory'],
     description: 'sync a directory with a folder that is shared with this node, and close it to other users',
     flags: { only: { value: 'path' } },
     examples: ['kairos folder join photos ~/Photos', 'kairos folder join photos ~/Photos --only 2025 --only 2026'],
@@ -38,20 +36,17 @@ function syncVerbs(folder: Command, io: Io): void {
   join.options.find(({ long }) => long === '--only')!.argParser(repeatedArgument)
   onlyVerb(folder, io)
   routeVerb(folder, io, routes.pauseFolder, {
-    name: 'pause',
     description: 'stop syncing a folder on this device for now',
     examples: ['kairos folder pause photos'],
     text: ({ name }) => printable(`${name} is paused`),
   })
   routeVerb(folder, io, routes.resumeFolder, {
-    name: 'resume',
     description: 'sync a paused folder again, and accept the changes that paused it or that wait',
     examples: ['kairos folder resume photos'],
     text: ({ name }) => printable(`${name} is resumed`),
   })
   routeVerb(folder, io, routes.removeFolder, {
     name: 'rm',
-    description: 'stop syncing a folder on this device; its files stay',
     examples: ['kairos folder rm photos', 'kairos folder rm photos --everywhere'],
     warning: ({ name, everywhere }) =>
       everywhere ? `All stored versions of ${name} are removed.` : `This device stops syncing ${name}.`,
@@ -60,55 +55,14 @@ function syncVerbs(folder: Command, io: Io): void {
   })
 }
 
-function moveVerb(folder: Command, io: Io): void {
-  routeVerb(folder, io, routes.moveFolder, {
-    name: 'move',
-    description: 'make this cell the home of a folder whose home cell has left the mesh',
-    examples: ['kairos folder move photos'],
-    text({ name, cell, warnings }) {
-      for (const line of warnings) io.note(printable(line))
-      return printable(`the home of ${name} is now the cell ${cell}; its other devices follow by themselves`)
-    },
-  })
-}
-
 function settleVerb(folder: Command, io: Io): void {
   // A terminal shows no versions, so it has no stamps to give.
   const route = { ...routes.settleConflict, params: routes.settleConflict.params.omit({ seen: true }) }
   routeVerb(folder, io, route, {
-    name: 'settle',
     arguments: ['name', 'path'],
     description: 'settle a conflict by keeping the original, the conflict copy, or both',
     examples: ['kairos folder settle photos report.conflict-laptop-1a2b3c4d.txt --keep both'],
     text: ({ copy }) => printable(copy === null ? 'the copy is deleted' : `the copy is now ${copy}`),
-  })
-}
-
-function symlinksVerb(folder: Command, io: Io): void {
-  routeVerb(folder, io, routes.setFolderSymlinks, {
-    name: 'symlinks',
-    arguments: ['name', 'state'],
-    description: 'turn the sync of symbolic links on or off for all devices of a folder',
-    examples: ['kairos folder symlinks photos on', 'kairos folder symlinks photos off'],
-    text: ({ name, symlinks }) =>
-      printable(
-        symlinks ? `${name} syncs symbolic links` : `${name} skips symbolic links; those on the disks stay there`,
-      ),
-  })
-}
-
-function directVerb(folder: Command, io: Io): void {
-  routeVerb(folder, io, routes.setFolderDirectSync, {
-    name: 'direct',
-    arguments: ['name', 'state'],
-    description: 'allow or forbid that writers hand files to each other while the home cell is away',
-    examples: ['kairos folder direct photos off', 'kairos folder direct photos on'],
-    text: ({ name, direct }) =>
-      printable(
-        direct
-          ? `the writers of ${name} hand files to each other while the home cell is away`
-          : `${name} syncs only through its home cell; a device that is away learns this when it returns`,
-      ),
   })
 }
 
@@ -148,7 +102,6 @@ function readVerbs(folder: Command, io: Io): void {
   })
   historyVerb(folder, io)
   routeVerb(folder, io, routes.restoreFolder, {
-    name: 'restore',
     arguments: ['name', 'subpath'],
     flags: { subpath: { value: 'path' }, at: { value: 'when' }, to: { value: 'directory' } },
     description: 'write the files of an earlier version, without replacing any file',
@@ -187,7 +140,7 @@ function shareVerbs(folder: Command, io: Io): void {
     text: ({ members, warnings }) => changedText(members, warnings),
   })
   routeVerb(folder, io, routes.hostFolder, {
-    name: 'hosts',
+    arguments: ['name'],
     flags: { with: { value: 'cells' } },
     description: 'replace the cells that keep an encrypted copy',
     examples: ['kairos folder hosts photos --with beta,gamma', 'kairos folder hosts photos --with ""'],
@@ -202,12 +155,34 @@ export const register: Register = (program, io) => {
   syncVerbs(folder, io)
   statusVerb(folder, io)
   settleVerb(folder, io)
-  symlinksVerb(folder, io)
-  directVerb(folder, io)
+  routeVerb(folder, io, routes.setFolderSymlinks, {
+    examples: ['kairos folder symlinks photos on', 'kairos folder symlinks photos off'],
+    text: ({ name, symlinks }) =>
+      printable(
+        symlinks ? `${name} syncs symbolic links` : `${name} skips symbolic links; those on the disks stay there`,
+      ),
+  })
+  routeVerb(folder, io, routes.setFolderDirectSync, {
+    description: 'allow or forbid that writers hand files to each other while the home cell is away',
+    examples: ['kairos folder direct photos off', 'kairos folder direct photos on'],
+    text: ({ name, direct }) =>
+      printable(
+        direct
+          ? `the writers of ${name} hand files to each other while the home cell is away`
+          : `${name} syncs only through its home cell; a device that is away learns this when it returns`,
+      ),
+  })
   trashVerbs(folder, io)
   readVerbs(folder, io)
   pruningVerbs(folder, io)
   shareVerbs(folder, io)
   linkVerbs(folder, io)
-  moveVerb(folder, io)
+  routeVerb(folder, io, routes.moveFolder, {
+    description: 'make this cell the home of a folder whose home cell has left the mesh',
+    examples: ['kairos folder move photos'],
+    text({ name, cell, warnings }) {
+      for (const line of warnings) io.note(printable(line))
+      return printable(`the home of ${name} is now the cell ${cell}; its other devices follow by themselves`)
+    },
+  })
 }
