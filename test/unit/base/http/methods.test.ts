@@ -82,7 +82,7 @@ describe('path parameters and methods', () => {
     }
     expect(await run('put', 'a/b?c', 'd')).to.include({ route: 'put', key: 'a/b?c', text: 'd' })
     expect(await run('remove', '100%', '--force')).to.include({ route: 'remove', key: '100%', force: true })
-    expect(await run('rpc', '--arg', 'a,b')).to.deep.include({ arg: ['a', 'b'] })
+    expect(await run('rpc', 'a,b')).to.deep.include({ arg: ['a', 'b'] })
     expect(await run('remove', '..').catch(({ code }) => code)).to.equal('E_PARAMETER')
   })
 })
