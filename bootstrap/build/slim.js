@@ -12,11 +12,15 @@ const NEVER_LOADED = ['@helia/http', '@helia/libp2p']
 const UNREAD = /\.(map|md|markdown|wat|cc|h)$|(?<!\.d)\.[cm]?ts$|^dist\/(index|mqtt)\.min\.js$/
 /** A library's own tests, benchmarks and examples. */
 const UNREAD_FOLDERS = /^(test|benchmark|example)s?\//
-/** Builds for other runtimes, and tables that Kairos never loads. */
+/** Builds for other runtimes, tables that Kairos never loads, and types that none of its own types name. */
 const UNREAD_IN = {
   '@cedar-policy/cedar-wasm': /^(esm|web)\//,
   '@exodus/bytes': /^fallback\/multi-byte/,
-  graphql: /^__dev__\//,
+  '@bufbuild/protobuf': /\.d\.ts$/,
+  '@modelcontextprotocol/core': /\.d\.[cm]?ts$/,
+  '@modelcontextprotocol/server': /\.d\.[cm]?ts$/,
+  graphql: /^__dev__\/|\.d\.m?ts$/,
+  yaml: /^browser\//,
 }
 /** npm needs the manifest of every library, and the licences go wherever a library goes. */
 const ALWAYS_KEPT = /(^|\/)(package\.json|(licen[cs]e|notice|copying)[^/]*)$/i
