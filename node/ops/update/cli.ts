@@ -4,9 +4,9 @@ import { sleep } from '../../../protocols/shared/pause.ts'
 import { needsRestartByHand } from '../../../protocols/shared/released-texts.ts'
 import { createClient, preferSocket } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
-import { durationArgument, examples, type Register } from '../../base/cli/program.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
 import { readText } from '../../base/cli/read-text.ts'
-import { routeVerb } from '../../base/cli/route-verb.ts'
+import { routeVerb, routeFlags } from '../../base/cli/route-verb.ts'
 import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import {
@@ -28,13 +28,6 @@ const RESTARTING = /^E_(NODE_NOT_RUNNING|NODE_UNREACHABLE|STOPPING|UNAUTHORIZED|
 /** A node that is away for this much longer than its launcher allows will not come back by itself. */
 const GRACE_S = 120
 const DETACH = ['--detach', 'return when the update has begun; the cell goes on by itself'] as const
-
-interface ApplyFlags {
-  allowPause?: true
-  readyWithin?: number
-  trial?: number
-  detach?: true
-}
 
 export const register: Register = (program, io) => {
   const update = program.command('update').description('install a signed release on one node at a time')
@@ -104,31 +97,20 @@ function registerTrust(update: Command, io: Io): void {
 
 function registerApply(update: Command, io: Io): void {
   const apply = update
-    .command('apply <cid>')
+    .command('apply')
     .description('verify a release, and install it on one member of the cell after the other')
-    .option('--allow-pause', 'accept a pause that the size of the mesh makes unavoidable')
-    .option(
-      '--ready-within <duration>',
-      'take a node back that is not ready in this time (default: 5m)',
-      durationArgument,
-    )
-    .option(
-      '--trial <duration>',
-      'wait this long with the confirmation, so that rollback stays possible',
-      durationArgument,
-    )
-    .option(...DETACH)
-    .action(async (cid: string, { allowPause, readyWithin = READY_WITHIN_S, trial = 0, detach }: ApplyFlags) => {
-      const params = { cid, allowPause: allowPause === true, readyWithinSeconds: readyWithin, trialSeconds: trial }
-      const begun = await createClient(io).ask(applyUpdate, params)
-      const isOver = ({ rollout, running }: UpdateDocument): boolean =>
-        rollout?.state === 'running'
-          ? rollout.confirmsAt !== null
-          : rollout?.state !== 'confirmed' || !running.isOnTrial
-      const last = detach === true ? begun : await watch(io, begun, isOver, readyWithin)
-      requireProgress(begun, last)
-      await io.document(last, (width) => updateText(last, width))
-    })
+  const readyWithinSeconds = { help: 'take a node back that is not ready in this time (default: 5m)' }
+  const trialSeconds = { help: 'wait this long with the confirmation, so that rollback stays possible' }
+  const paramsOf = routeFlags(apply, applyUpdate, { flags: { readyWithinSeconds, trialSeconds } })
+  apply.option(...DETACH).action(async (cid: string, flags: { detach?: true; readyWithin?: number }) => {
+    const { detach, readyWithin = READY_WITHIN_S } = flags
+    const begun = await createClient(io).ask(applyUpdate, paramsOf([cid, flags]))
+    const isOver = ({ rollout, running }: UpdateDocument): boolean =>
+      rollout?.state === 'running' ? rollout.confirmsAt !== null : rollout?.state !== 'confirmed' || !running.isOnTrial
+    const last = detach === true ? begun : await watch(io, begun, isOver, readyWithin)
+    requireProgress(begun, last)
+    await io.document(last, (width) => updateText(last, width))
+  })
   examples(apply, 'kairos update apply CID', 'kairos update apply CID --trial 1d')
 }
 

@@ -5,8 +5,8 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { writeNew } from '../../base/cli/output.ts'
-import { durationArgument, examples, listArgument, sizeArgument, type Register } from '../../base/cli/program.ts'
-import { routeVerb } from '../../base/cli/route-verb.ts'
+import { durationArgument, examples, type Register } from '../../base/cli/program.ts'
+import { routeVerb, routeFlags } from '../../base/cli/route-verb.ts'
 import { counted, printable, someOf } from '../../base/cli/text.ts'
 import { timeArgument } from '../../base/cli/time-argument.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
@@ -83,48 +83,42 @@ async function read(io: Io, cid: string, { at, keyFile }: ReadFlags): Promise<vo
   await io.document(document, () => formatContent(document))
 }
 
-interface KeepFlags {
-  for?: number
-  space?: number
-  with?: string[]
-  keyFile?: string
-  revokeOtherKeys?: true
-  off?: true
-}
-
 function registerKeep(memory: Command, io: Io): void {
   const command = memory
     .command('keep')
     .description('have the full nodes seal their journals into pinned content every day')
-    .option('--for <duration>', 'how long it stays, or `forever`; by default as journal.keep_s says', (text) =>
-      text === 'forever' ? 0 : durationArgument(text),
-    )
-    .option('--space <size>', 'beyond this the oldest is given up; by default a tenth of the quota', sizeArgument)
-    .option('--with <cells>', 'have exactly these other operators keep a copy', listArgument)
+  const parse = (text: string): number => (text === 'forever' ? 0 : durationArgument(text))
+  const flags = {
+    keepSeconds: { name: 'for', help: 'how long it stays, or `forever`; by default as journal.keep_s says', parse },
+    spaceBytes: { help: 'beyond this the oldest is given up; by default a tenth of the quota' },
+    with: { value: 'cells', help: 'have exactly these other operators keep a copy' },
+    revokeOthers: {
+      name: 'revoke-other-keys',
+      help: 'make the key of --key-file the only one for what is sealed from now on',
+    },
+  }
+  const paramsOf = routeFlags(
+    command,
+    { ...keepMemory, params: keepMemory.params.omit({ recipient: true }) },
+    { flags },
+  )
+  spelled(command, { recipient: '--key-file' })
     .option(
       KEY_FILE[0],
       'the file of a recovery key, which is created if it does not exist; earlier keys go on working',
     )
-    .option('--revoke-other-keys', 'make the key of --key-file the only one for what is sealed from now on')
-    .option('--off', 'seal nothing more')
-    .action(async (flags: KeepFlags) => {
-      const { for: keepSeconds, space: spaceBytes, keyFile, revokeOtherKeys: revokeOthers, ...given } = flags
+    .action(async (typed: { keyFile?: string }) => {
+      const [{ keyFile }, given] = [typed, paramsOf([typed])]
       const client = createClient(io)
       const before = keyFile === undefined ? undefined : await client.ask(listMemory)
       const recipient = keyFile && (await provideKey(io, keyFile))
-      const document = await client.ask(keepMemory, { ...given, keepSeconds, spaceBytes, recipient, revokeOthers })
+      const document = await client.ask(keepMemory, { ...given, recipient })
       await io.document(document, () => formatKept(document))
-      if (revokeOthers)
+      if (given.revokeOthers)
         io.note('Earlier recovery keys are revoked. Whoever has read memory with one may still read on.')
       else if (before?.hasRecoveryKey && document.recoveryKeys > before.recoveryKeys)
         io.note('This is a further key, and each earlier recovery key goes on working.')
     })
-  spelled(command, {
-    keepSeconds: '--for',
-    spaceBytes: '--space',
-    recipient: '--key-file',
-    revokeOthers: '--revoke-other-keys',
-  })
   examples(command, 'kairos memory keep', 'kairos memory keep --for 365d --with beta --key-file memory.key')
 }
 
