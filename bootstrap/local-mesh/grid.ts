@@ -217,7 +217,7 @@ class Replay {
       throwIfDead(this.#running, 'early')
     }
     throw new CodedError('E_TIMEOUT', `gave up after ${timeout} s of waiting until ${what}`, {
-      hint: 'on a slow or busy machine, allow more time with npm start -- --grid --timeout SECONDS',
+      hint: 'on a slow or busy machine, allow more time with `npm start -- --grid --timeout SECONDS`',
     })
   }
 

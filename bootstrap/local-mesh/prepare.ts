@@ -82,7 +82,7 @@ export async function prepare(nodes: PlacedNode[], options: PrepareOptions): Pro
     if (nodes.some(hasData))
       throw new CodedError(
         'E_LOCAL_MESH',
-        `${missing.name} is no member of the local mesh, whose other nodes hold data`,
+        `${missing.name} is not a member of the local mesh, whose other nodes hold data`,
         {
           hint: `restore ${missing.path}, or delete everything and start over: npm start -- --fresh`,
         },

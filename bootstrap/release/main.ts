@@ -43,7 +43,8 @@ const invalid = (message: string): CodedError => new CodedError('E_INVALID_INPUT
 
 async function root({ threshold, expires = 730 * DAY_S, ...flags }: RootFlags): Promise<void> {
   const needed = threshold ?? Math.floor(flags.signers / 2) + 1
-  if (needed > flags.signers) throw invalid(`--threshold ${needed} is more than the ${flags.signers} signers`)
+  if (needed > flags.signers)
+    throw invalid(`--threshold ${needed} is higher than the number of signers (${flags.signers})`)
   await makeRoot({ ...flags, threshold: needed, expires: inSeconds(expires) })
   console.log(`${flags.keys} has the root and ${flags.signers} private keys, of which ${needed} must sign a release.`)
   if (flags.previous !== undefined) return console.log('Nodes move to this root with the next release that it signs.')

@@ -84,7 +84,7 @@ export async function openKeys(directory: string, role = 'targets'): Promise<Sig
   if (keys.length < threshold)
     throw new CodedError(
       'E_INVALID_INPUT',
-      `${directory} has ${keys.length} of the root’s keys, and ${threshold} must sign`,
+      `${directory} holds ${keys.length} of the root’s keys, but ${threshold} must sign`,
       {
         hint: 'put the missing key files there while you sign',
       },

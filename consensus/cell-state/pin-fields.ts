@@ -61,7 +61,10 @@ export const pinSpecSchema = z
     priority: prioritySchema.exactOptional(),
     created: whole.exactOptional(),
   })
-  .refine(({ min, max }) => min === undefined || max === undefined || isAtMost(min, max), 'has min over max')
+  .refine(
+    ({ min, max }) => min === undefined || max === undefined || isAtMost(min, max),
+    'has a minimum above its maximum',
+  )
 export type PinSpec = z.infer<typeof pinSpecSchema>
 
 function isAtMost(min: number, max: number): boolean {

@@ -296,6 +296,7 @@ function decidedBlock({ value, bytes }: ProposedBlock, height: number): OpenedBl
   // Whoever verified the block has decided whether it may be thin.
   const block = openBlock(bytes, true)
   if (typeof block === 'string') throw new CodedError(block, `the decided epoch ${height} cannot be read`)
-  if (!equalBytes(block.value, value)) throw new CodedError('E_EPOCH_VALUE', 'these bytes are not the decided epoch')
+  if (!equalBytes(block.value, value))
+    throw new CodedError('E_EPOCH_VALUE', 'the received bytes do not match the decided epoch')
   return block
 }

@@ -57,7 +57,7 @@ export function witnessesFor(state: MeshState, certificate: CommitCertificate | 
 
 function opened(bytes: Uint8Array, { openReport }: Pick<EpochPorts, 'openReport'>): IncludedReport {
   const report = openReport(bytes, hex(sha256(bytes)))
-  if (report === undefined) throw new CodedError('E_EPOCH_REPORT', 'a report that is to be included does not hold')
+  if (report === undefined) throw new CodedError('E_EPOCH_REPORT', 'a report for the new epoch is not valid')
   return includedOf(report, bytes)
 }
 

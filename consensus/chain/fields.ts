@@ -69,9 +69,7 @@ export const bytes =
 export const text =
   (pattern: RegExp): Read<string> =>
   (value) =>
-    typeof value === 'string' && pattern.test(value) && value.isWellFormed()
-      ? value
-      : refuse('not a text as it must be')
+    typeof value === 'string' && pattern.test(value) && value.isWellFormed() ? value : refuse('not a valid text')
 
 export const flag: Read<boolean> = (value) => (typeof value === 'boolean' ? value : refuse('neither true nor false'))
 
@@ -109,7 +107,8 @@ export const ascending =
 export function record<T extends object>(fields: { readonly [K in keyof T]-?: Read<T[K]> }): Read<T> {
   const names = Object.keys(fields) as (keyof T & string)[]
   return (value) => {
-    const from = isObject(value) && Object.keys(value).length === names.length ? value : refuse('not the fields it has')
+    const from =
+      isObject(value) && Object.keys(value).length === names.length ? value : refuse('unexpected or missing fields')
     const read = {} as T
     for (const name of names) read[name] = fields[name](from[name])
     return read

@@ -58,7 +58,7 @@ interface Hop extends TrustedEpoch {
 export async function buildExport(chain: ExportChain, height: number, from = 0): Promise<Uint8Array> {
   const epoch = await chain.epoch(height)
   const target = await hopAt(chain, height)
-  if (epoch === undefined || target === undefined) throw notKept(`epoch ${height} is not kept here`)
+  if (epoch === undefined || target === undefined) throw notKept(`this node does not store epoch ${height}`)
   const path = from === height ? [] : await pathTo(chain, target, from)
   const state = await chain.stateBefore(height)
   const isBefore = state !== undefined && equalBytes(cidOf(state), target.state)
@@ -84,7 +84,8 @@ async function pathTo(chain: ExportChain, target: Hop, from: number): Promise<Ho
     // The reader may have an epoch that a recovery has skipped, or one that is no longer kept before a recovery.
     const checkpoint = (await hopAt(chain, from)) ?? (ahead[0] && (await hopAt(chain, ahead[0].height)))
     if (checkpoint?.height === target.height) return []
-    if (checkpoint === undefined || from > target.height) throw notKept(`no epoch ${from} is kept here before it`)
+    if (checkpoint === undefined || from > target.height)
+      throw notKept(`this node does not store the earlier epoch ${from}`)
     path.push(checkpoint)
     stand = checkpoint
   }
@@ -93,7 +94,7 @@ async function pathTo(chain: ExportChain, target: Hop, from: number): Promise<Ho
     path.push(...(await approach(chain, stand, after)))
     if (height === target.height) return path
     const recovery = await hopAt(chain, height)
-    if (recovery === undefined) throw notKept(`the recovery epoch ${height} is not kept here`)
+    if (recovery === undefined) throw notKept(`this node does not store the recovery epoch ${height}`)
     path.push(recovery)
     stand = recovery
   }
@@ -118,7 +119,7 @@ async function between(chain: ExportChain, start: TrustedEpoch, target: Hop): Pr
     const farthest =
       (await farthestFrom(chain, stand, target.height)) ?? (await nextChange(chain, stand, target.height))
     if (farthest === undefined)
-      throw notKept(`no epochs are kept here that lead from ${stand.height} to ${target.height}`)
+      throw notKept(`this node does not store the epochs that lead from ${stand.height} to ${target.height}`)
     path.push(farthest)
     stand = farthest
   }

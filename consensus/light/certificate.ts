@@ -43,14 +43,14 @@ export function verifyCertificate(
 ): Signed {
   const { height, signatures } = certificate
   const refuse = (why: string): CodedError =>
-    new CodedError('E_LIGHT_CERTIFICATE', `the certificate of epoch ${height} proves nothing: ${why}`, {
-      hint: 'somebody made it up or changed it; ask others for the epoch',
+    new CodedError('E_LIGHT_CERTIFICATE', `the certificate of epoch ${height} is not valid: ${why}`, {
+      hint: 'the certificate was forged or altered; get the epoch from another node',
     })
   const signers = signersOf(set, certificate, refuse)
   const totalPower = sum(set)
   const signedPower = sum(signers)
   if (signedPower * 3 <= totalPower * 2) {
-    throw refuse(`${signedPower} of ${totalPower} of the power signed, and it takes more than two thirds`)
+    throw refuse(`${signedPower} of ${totalPower} of the power signed, but more than two thirds must sign`)
   }
   const message = precommitBytes(mesh, certificate)
   const forged = signatures.findIndex(({ validator, signature }) => !verify(validator, message, signature))
@@ -69,7 +69,7 @@ function signersOf(
       throw refuse('its signers are not in the order of their keys, or one signed twice')
     }
     const signer = set.find(({ key }) => compareBytes(key, validator) === 0)
-    if (signer === undefined) throw refuse(`signer ${i + 1} of ${signatures.length} is no validator of this height`)
+    if (signer === undefined) throw refuse(`signer ${i + 1} of ${signatures.length} is not a validator at this height`)
     return signer
   })
 }

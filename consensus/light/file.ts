@@ -73,9 +73,13 @@ export function encodeExport({
   }
   const bytes = encode(new Map<string, Data>(Object.entries(fields)))
   if (path.length <= MAX_HOPS && bytes.length <= MAX_EXPORT_BYTES) return bytes
-  throw new CodedError('E_LIGHT_EXPORT_TOO_LARGE', `the way to this epoch takes ${path.length} epochs`, {
-    hint: 'export it from a later checkpoint: --from HEIGHT',
-  })
+  throw new CodedError(
+    'E_LIGHT_EXPORT_TOO_LARGE',
+    `the path to this epoch needs ${path.length} epochs, which is too many for one file`,
+    {
+      hint: 'export it from a later checkpoint: --from HEIGHT',
+    },
+  )
 }
 
 /** @throws {CodedError} E_LIGHT_FILE */
@@ -118,7 +122,7 @@ export function readHop(hop: HopBytes): Target & { readonly next: ValidatorSet }
   const target = readTarget(hop)
   const next = readSet(hop.next)
   if (equalBytes(next.cid, target.header.nextValidators)) return { ...target, next }
-  throw broken(target.header.height, 'the set of the next epoch that comes with it is another')
+  throw broken(target.header.height, 'the attached validator set of the next epoch does not match')
 }
 
 function readTarget({ header, validators, certificate }: Omit<HopBytes, 'next'>): Target {
@@ -139,14 +143,14 @@ export function readEpoch(file: ExportBytes): Target {
   const { reference, event, split, clocks } = target.header
   const fitsSensors = Boolean(reference) === Boolean(hasReference) && Boolean(event ?? split) === Boolean(hasEvent)
   if (Boolean(clocks) !== Boolean(hasClocks) || !(hasClocks || fitsSensors))
-    throw malformed('the version of the file is not that of its epoch')
+    throw malformed('the version of the file does not match the version of its epoch')
   LISTS.forEach((name, i) => {
     if (!equalBytes(cidOf(lists[i]!), target.header[name])) {
-      throw broken(target.header.height, `its ${name} are not those that were decided on`)
+      throw broken(target.header.height, `its ${name} do not match its header`)
     }
   })
   if (state !== null && !equalBytes(cidOf(state), target.header.state)) {
-    throw broken(target.header.height, 'the state that comes with it is another')
+    throw broken(target.header.height, 'the attached state does not match the epoch')
   }
   return target
 }

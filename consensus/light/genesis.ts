@@ -48,6 +48,6 @@ function operatorOf(value: Data): LightGenesis['operators'][number] {
 function keyOfFullFounder(value: Data): Uint8Array[] {
   const { peerId, role } = fieldsOf('a founder', value, 'peerId', 'name', 'role')
   const key = keyOfPeerId(textOf('a peer id', peerId))
-  if (key === undefined) throw malformed('a founder has a peer id of no ed25519 key')
+  if (key === undefined) throw malformed('the peer id of a founder is not an ed25519 key')
   return role === 'full' ? [key] : []
 }

@@ -75,7 +75,7 @@ export function verifyName(bytes: Uint8Array, trust: ExportTrust): VerifiedName 
   const versions = versionsIn(root, name, path)
   if (versions === undefined)
     throw new CodedError('E_LIGHT_NO_NAME', `the file shows no name ${name} of the cell ${cell}`, {
-      hint: 'ask the people of that cell what it is called now',
+      hint: 'ask the operator of that cell for the current name',
     })
   return { cell, name, versions, index, epoch }
 }
@@ -108,7 +108,7 @@ function versionOf(value: Data): NameVersion {
 function wordOf(what: string, value: Data): string {
   const text = textOf(what, value)
   if (/^[A-Za-z0-9]{1,256}$/.test(text)) return text
-  throw malformed(`${what} is none`)
+  throw malformed(`${what} is not valid`)
 }
 
 export interface AttestedRoot {
@@ -139,7 +139,7 @@ export function attestedByTimeOf({ state }: Pick<ExportBytes, 'state'>, cell: st
 
 function rootOf(attested: Fields | undefined, cell: string): AttestedRoot {
   if (attested === undefined)
-    throw new CodedError('E_LIGHT_NO_NAME', `up to that epoch the cell ${cell} had not said anything of itself`, {
+    throw new CodedError('E_LIGHT_NO_NAME', `the cell ${cell} had not attested any state by that epoch`, {
       hint: 'check the name of the cell, or ask for a newer proof',
     })
   return {
@@ -160,7 +160,7 @@ function attestationsIn(epoch: Uint8Array): Fields[] {
 }
 
 function attestedBefore(state: Uint8Array | null, cell: string): Fields | undefined {
-  if (state === null) throw malformed('the epoch comes without the state before it, which says what the cell attested')
+  if (state === null) throw malformed('the file lacks the state before the epoch, which holds the cell’s attestation')
   const operators = mapOf(decodeWithin('the state', state, STATE)).get('operators') ?? null
   const operator = listOf('the operators', operators, MAX_OPERATORS)
     .map(mapOf)

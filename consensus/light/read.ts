@@ -63,7 +63,7 @@ export function flagOf(what: string, value: Data): boolean {
 
 export function malformed(message: string, cause?: unknown): CodedError {
   return new CodedError('E_LIGHT_FILE', message, {
-    hint: 'take the file again from where it came: it is cut short, changed, or no epoch that was exported',
+    hint: 'get the file again from its source; this copy is truncated, altered, or not an exported epoch',
     cause,
   })
 }

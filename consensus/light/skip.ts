@@ -66,7 +66,7 @@ export function verifySkip(trusted: Trusted, target: Target, policy: TrustPolicy
   requireFresh(trusted, policy)
   // A recovery may bring the time back.
   if (header.height <= trusted.height || (header.time <= trusted.time && !isRecovery(header))) {
-    throw broken(header.height, `it does not come after epoch ${trusted.height}, in height and in time`)
+    throw broken(header.height, `its height or its time is not later than that of epoch ${trusted.height}`)
   }
   if (!equalBytes(header.mesh, trusted.mesh)) throw foreign(header.mesh, trusted.mesh)
   if (isRecovery(header)) {
@@ -79,7 +79,7 @@ export function verifySkip(trusted: Trusted, target: Target, policy: TrustPolicy
   }
   const isNext = header.height === trusted.height + 1
   if (isNext && !equalBytes(header.previous, trusted.cid)) {
-    throw broken(header.height, `it does not follow on epoch ${trusted.height} as that is known`)
+    throw broken(header.height, `it does not link to the trusted epoch ${trusted.height}`)
   }
   if (isNext && !equalBytes(header.validators, trusted.next.cid)) {
     throw broken(header.height, `its validators are not those that epoch ${trusted.height} names`)
@@ -98,12 +98,12 @@ export function verifyTarget(target: Target, { now, verify }: TrustPolicy): Sign
   const { header, cid, validators, certificate, isRewound = false } = target
   const { height, mesh, time } = header
   if (time > now + MAX_CLOCK_AHEAD_MS && !isRewound) throw fromTheFuture(height, time, now)
-  if (!equalBytes(header.validators, validators.cid)) throw broken(height, 'the set that comes with it is another')
+  if (!equalBytes(header.validators, validators.cid)) throw broken(height, 'the attached validator set does not match')
   if (certificate.height !== height || !equalBytes(certificate.value, cid)) {
     throw new CodedError(
       'E_LIGHT_CERTIFICATE',
-      `the certificate that comes with epoch ${height} is of another: of height ${certificate.height}, of the value ${cidText(certificate.value)}`,
-      { hint: 'somebody put together what does not belong together; ask others for the epoch' },
+      `the certificate attached to epoch ${height} belongs to another epoch (height ${certificate.height}, value ${cidText(certificate.value)})`,
+      { hint: 'the parts of the file do not belong together; get the epoch from another node' },
     )
   }
   return verifyCertificate(validators.validators, certificate, mesh, verify)
@@ -116,9 +116,9 @@ export function requireFresh({ height, time }: Trusted, { trustingMs, now }: Tru
   const [age, limit] = [now - time, trustingMs].map((ms) => `${Number((ms / 86_400_000).toPrecision(3))} days`)
   throw new CodedError(
     'E_LIGHT_TRUST_EXPIRED',
-    `${root} is ${age} old, and the validators of that time are trusted for ${limit}: whoever has their keys by now could have written another history`,
+    `${root} is ${age} old, but its validators are trusted for only ${limit}, because their keys could since have signed another history`,
     {
-      hint: 'a checkpoint is needed, from somebody you trust: give --checkpoint with the HEIGHT:CID that was printed when the proof was made, or with a recent epoch that the file was exported from',
+      hint: 'give --checkpoint HEIGHT:CID from somebody you trust: either the checkpoint that was printed when the proof was made, or a recent epoch that the file was exported from',
     },
   )
 }
@@ -128,7 +128,7 @@ export function requireOverlap(trusted: Trusted, height: number, { signers }: Si
   if (known * 3 > whole) return
   throw new CodedError(
     'E_LIGHT_OVERLAP',
-    `of the validators known at epoch ${trusted.height} only ${known} of ${whole} of the power signed epoch ${height}, and trust moves with more than a third`,
+    `the validators of epoch ${trusted.height} that signed epoch ${height} have only ${known} of ${whole} of the power, but more than a third is needed`,
     {
       hint: 'use the checkpoint that the export printed, or export the epoch again on a node that has the epochs between them',
     },
@@ -136,13 +136,13 @@ export function requireOverlap(trusted: Trusted, height: number, { signers }: Si
 }
 
 export function broken(height: number, why: string): CodedError {
-  return new CodedError('E_LIGHT_CHAIN', `epoch ${height} is not of this chain: ${why}`, {
-    hint: 'somebody made it up or changed it; ask others for the epoch',
+  return new CodedError('E_LIGHT_CHAIN', `epoch ${height} does not belong to this chain: ${why}`, {
+    hint: 'the certificate was forged or altered; get the epoch from another node',
   })
 }
 
 export function foreign(mesh: Uint8Array, expected: Uint8Array): CodedError {
-  return new CodedError('E_LIGHT_MESH', `it is of the mesh ${cidText(mesh)}, not of ${cidText(expected)}`, {
+  return new CodedError('E_LIGHT_MESH', `it belongs to the mesh ${cidText(mesh)}, not to ${cidText(expected)}`, {
     hint: 'compare the mesh ids, and give the genesis of the mesh that you mean',
   })
 }
@@ -150,6 +150,6 @@ export function foreign(mesh: Uint8Array, expected: Uint8Array): CodedError {
 function fromTheFuture(height: number, time: number, now: number): CodedError {
   const ahead = Math.round((time - now) / 1000)
   return new CodedError('E_LIGHT_CLOCK', `epoch ${height} is ${ahead} s ahead of the clock of this machine`, {
-    hint: 'set the clock; if it is right, validators made the epoch in advance, and it is not to be trusted; `kairos time reset` on their nodes brings the time back',
+    hint: 'check the clock of this machine. If it is right, do not trust the epoch, because the validators’ clocks were ahead; their operators can correct that with `kairos time reset`',
   })
 }

@@ -30,14 +30,14 @@ export function entryIn(root: Uint8Array, key: string, path: readonly Uint8Array
   if (opening?.[0] !== OPENING) return valueAt(root, key, path)
   const [, opened, value] = tupleOf('an opened entry', decodeWithin('an opened entry', opening, NODE), 3)
   if (opened !== key || valueAt(root, saltedKey(opening), path.slice(0, -1)) === undefined)
-    throw astray('they open another entry')
+    throw astray('they prove a different entry')
   return bytesOf('a value', value!)
 }
 
 function valueAt(root: Uint8Array, key: string, path: readonly Uint8Array[]): Uint8Array | undefined {
   let wanted: Uint8Array | undefined = root
   for (const [depth, block] of path.entries()) {
-    if (wanted === undefined || !equalBytes(cidOf(block), wanted)) throw astray(`block ${depth + 1} is not on the way`)
+    if (wanted === undefined || !equalBytes(cidOf(block), wanted)) throw astray(`block ${depth + 1} is not on the path`)
     const { keys, values, links } = nodeOf(block)
     const at = keys.findIndex((each) => each >= key)
     const isHere = keys[at] === key
@@ -62,6 +62,6 @@ function nodeOf(block: Uint8Array) {
 
 function astray(why: string): CodedError {
   return new CodedError('E_LIGHT_PATH', `the blocks do not lead from the root of the state to the key: ${why}`, {
-    hint: 'take the proof again from where it came',
+    hint: 'get the proof again from its source',
   })
 }

@@ -46,7 +46,7 @@ export function parseCheckpoint(text: string): Checkpoint {
   const [, digits, cidPart = ''] = /^([1-9]\d{0,14}):(\w+)$/.exec(text) ?? []
   const cid = parseCid(cidPart)
   if (digits !== undefined && cid !== undefined) return { height: Number(digits), cid }
-  throw new CodedError('E_LIGHT_CHECKPOINT_TEXT', 'a checkpoint is HEIGHT:CID of an epoch', {
+  throw new CodedError('E_LIGHT_CHECKPOINT_TEXT', 'a checkpoint must have the form HEIGHT:CID', {
     hint: 'ask somebody you trust for the output of `kairos epoch ls -l`',
   })
 }

@@ -144,7 +144,7 @@ function fromCheckpoint(checkpoint: Checkpoint) {
     const at = hops.findIndex(({ header }) => header.height === checkpoint.height)
     const first = hops[0] ?? target
     if (at < 0 && isRecovery(first.header) && first.header.height > checkpoint.height)
-      throw unaccepted(first, `no path leads there from the checkpoint ${checkpoint.height}`)
+      throw unaccepted(first, `the file has no path from the checkpoint ${checkpoint.height} to the epoch`)
     if (at < 0) throw notPassed(checkpoint, target.header.height)
     requireSame(checkpoint, hops[at]!.cid)
     return { ...along(trustedFrom(hops[at]!), hops.slice(at + 1), target, policy), passed: hops.slice(at) }
@@ -176,7 +176,9 @@ function requireSame(checkpoint: Checkpoint, cid: Uint8Array): void {
   throw new CodedError(
     'E_LIGHT_CHECKPOINT',
     `epoch ${checkpoint.height} of the file is ${cidText(cid)}, and the checkpoint says ${cidText(checkpoint.cid)}`,
-    { hint: 'one of the two is of another history: ask more than one whom you trust for the checkpoint' },
+    {
+      hint: 'the file and the checkpoint belong to different histories; confirm the checkpoint with several people whom you trust',
+    },
   )
 }
 
@@ -184,23 +186,23 @@ function notPassed({ height }: Checkpoint, target: number): CodedError {
   if (target < height) {
     return new CodedError(
       'E_LIGHT_CHECKPOINT',
-      `epoch ${target} is before the checkpoint ${height}: that vouches for later ones only`,
+      `epoch ${target} is before the checkpoint ${height}, and a checkpoint vouches only for later epochs`,
       {
         hint: `ask somebody you trust for a checkpoint at epoch ${target} or before it`,
       },
     )
   }
   return new CodedError('E_LIGHT_CHECKPOINT', `the path in the file does not pass the checkpoint ${height}`, {
-    hint: `a file from it is needed: kairos epoch export ${target} --from ${height}`,
+    hint: `export a file that begins at the checkpoint: kairos epoch export ${target} --from ${height}`,
   })
 }
 
 function untrusted(mesh: Uint8Array): CodedError {
   return new CodedError(
     'E_LIGHT_UNTRUSTED',
-    `the file says that it is of the mesh ${cidText(mesh)}, and nothing but the file says that this is the mesh you mean`,
+    `the file claims to belong to the mesh ${cidText(mesh)}, but nothing trusted was given to check that against`,
     {
-      hint: 'give the genesis, or the mesh id, as you have it from the people of that mesh: --genesis; or a --checkpoint',
+      hint: 'give --genesis with the genesis file or the mesh id that you got from the operators of that mesh, or give --checkpoint',
     },
   )
 }

@@ -21,7 +21,8 @@ export function vouchFrom(trusted: Trusted, file: Uint8Array, policy: TrustPolic
   } else if (!equalBytes(target.cid, trusted.cid)) {
     if (!equalBytes(mesh, trusted.mesh)) throw foreign(mesh, trusted.mesh)
     const isAcross = height >= (trusted.recovered ?? 0) && recovery?.height !== trusted.recovered
-    if (height === trusted.height || isAcross) throw broken(height, 'the trusted history has another one')
+    if (height === trusted.height || isAcross)
+      throw broken(height, 'the trusted history has a different epoch at that height')
     requireFresh(trusted, policy)
     requireOverlap(trusted, height, verifyTarget(target, policy))
   }

@@ -34,7 +34,9 @@ export class Proposals {
     const known = this.#pending.get(id)
     if (known !== undefined) throw new CodedError('E_CELL_BUSY', `the command ${id} is already under way`)
     if (this.#pending.size >= MAX_PROPOSALS) {
-      throw new CodedError('E_CELL_BUSY', `${MAX_PROPOSALS} commands wait already`, { hint: 'try again in a moment' })
+      throw new CodedError('E_CELL_BUSY', `${MAX_PROPOSALS} commands are already waiting`, {
+        hint: 'try again in a moment',
+      })
     }
     const { promise, resolve, reject } = Promise.withResolvers<Applied>()
     const pending: Pending = { id, command, deadline, sentAt: undefined, isQueued: true, resolve, reject }
@@ -109,6 +111,6 @@ export function noQuorum(what: string): CodedError {
 
 function outcomeUnknown(): CodedError {
   return new CodedError('E_OUTCOME_UNKNOWN', 'no answer in time: the command may or may not have been applied', {
-    hint: 'look whether it took effect before you try again',
+    hint: 'check whether it took effect before you try again',
   })
 }

@@ -46,7 +46,7 @@ export class Reads {
   /** @throws CodedError E_CELL_BUSY if too many reads are pending */
   add(deadline: number): Promise<void> {
     if (this.#size >= MAX_READS) {
-      throw new CodedError('E_CELL_BUSY', `${MAX_READS} reads wait already`, { hint: 'try again in a moment' })
+      throw new CodedError('E_CELL_BUSY', `${MAX_READS} reads are already waiting`, { hint: 'try again in a moment' })
     }
     this.#size += 1
     const { promise, resolve, reject } = Promise.withResolvers<void>()

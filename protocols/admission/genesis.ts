@@ -172,7 +172,9 @@ function checkGenesis(genesis: Genesis): void {
       throw invalid(`the operator ${name} has no full node, so nobody could vote or invite for its cell`)
     }
     if (operators.length >= OPERATORS_TO_TOLERATE_ONE && weight * 3 >= total) {
-      throw invalid(`the operator ${name} has ${weight} of ${total}, a third or more: it alone could stop the mesh`)
+      throw invalid(
+        `the operator ${name} has weight ${weight} of ${total}, which is a third or more, so it alone could stop the mesh`,
+      )
     }
   }
   try {
@@ -205,7 +207,7 @@ function parseText(text: string): unknown {
 
 function requireUnique(what: string, values: string[]): void {
   const twice = values.find((value, index) => values.indexOf(value) !== index)
-  if (twice !== undefined) throw invalid(`the ${what} ${twice} stands there twice`)
+  if (twice !== undefined) throw invalid(`the ${what} ${twice} appears twice`)
 }
 
 function sum(weights: number[]): number {

@@ -85,9 +85,9 @@ function checkWelcome(
 ): { admission: Admission; mine: Joined } {
   checkVersion(hello)
   if (hello.mesh !== ticket.mesh) throw refuse('E_MESH_MISMATCH')
-  if (hello.welcome === undefined) throw refuse('E_ADMISSION_MALFORMED', 'no certificate came for the ticket')
+  if (hello.welcome === undefined) throw refuse('E_ADMISSION_MALFORMED', 'the peer sent no certificate for the ticket')
   const genesis = parseGenesis(hello.welcome.genesis)
-  if (meshIdOf(genesis) !== ticket.mesh) throw refuse('E_MESH_MISMATCH', 'the genesis is not the one of the ticket')
+  if (meshIdOf(genesis) !== ticket.mesh) throw refuse('E_MESH_MISMATCH', 'the genesis does not match the ticket')
   const chain = hello.chain ?? []
   // The joiner cannot know the cell's grants. It believes the node that its user or the ticket named, which could sign itself.
   const member = checkChain(genesis, chain, remote, now, ANY_ROOT)
@@ -96,7 +96,7 @@ function checkWelcome(
   const given = checkChain(genesis, hello.welcome.certificate, self, now, ANY_ROOT)
   // A founder that joins again is what the genesis says, whatever the ticket gives.
   if (founderOf(genesis, given.peerId) === undefined && !isGrantOf(ticket, given))
-    throw refuse('E_ADMISSION_MALFORMED', 'the certificate is not what the ticket gives')
+    throw refuse('E_ADMISSION_MALFORMED', 'the certificate does not match the ticket')
   const mine = { genesis, chain: hello.welcome.certificate, ...(hello.hints && { hints: hello.hints }) }
   return { admission: { member, ...optionalExpiry(chain) }, mine }
 }

@@ -25,7 +25,11 @@ export const REFUSALS = {
     'the peer dials the wrong address or uses another genesis',
   ),
   E_VERSION_UNSUPPORTED: refusal('the releases of the two nodes do not work together', UPGRADE, UPGRADE),
-  E_CERT_MISSING: refusal('the node is neither a founder nor shows a certificate or ticket', NEW_TICKET, THEIR_TICKET),
+  E_CERT_MISSING: refusal(
+    'the node is not a founder, and has presented neither a certificate nor a ticket',
+    NEW_TICKET,
+    THEIR_TICKET,
+  ),
   E_CERT_REVOKED: refusal(
     'the node was revoked, or its certificate comes from a revoked node',
     'ask the operator of the cell; another key needs another ticket',
@@ -54,7 +58,11 @@ export const REFUSALS = {
     NEW_TICKET,
     'if the peer is a full node that you trust, run `kairos recover --line` there, and accept its line here',
   ),
-  E_CERT_RIGHTS: refusal('a certificate gives more than its issuer has', 'ask a node that has the right', ATTACK),
+  E_CERT_RIGHTS: refusal(
+    'a certificate grants more rights than its issuer has',
+    'ask a node that has the right',
+    ATTACK,
+  ),
   E_CERT_SUBJECT: refusal(
     'the certificate belongs to another key',
     'use the key that the certificate was issued for, or join again with this one',
@@ -83,14 +91,14 @@ export const REFUSALS = {
     ATTACK,
   ),
   E_TICKET_RIGHTS: refusal(
-    'the ticket gives more than its issuer has',
-    'ask a node that has the right for a ticket; a new cell needs `found`, and `kairos member grant NODE issue` lets a node invite to its own cell',
-    'only a full node with the right `issue` invites, for its own cell; a new cell needs the right `found`',
+    'the ticket grants more rights than its issuer has',
+    'ask for a ticket from a node that may invite. To invite into a new cell, a node needs the right `found`; `kairos member grant NODE issue` lets a node invite into its own cell',
+    'only a full node with the right `issue` can invite into its own cell; inviting a new cell needs the right `found`',
   ),
   E_TICKET_NOT_ISSUER: refusal(
-    'only the node that signed a ticket redeems it, or a full node of its cell that may give the same',
-    'dial the issuer that the ticket names, or such a node of its cell',
-    'the ticket is for its issuer, and for full nodes of its cell that may give the same',
+    'a ticket can be redeemed only by the node that signed it, or by a full node of the same cell with the same rights',
+    'dial the issuer that the ticket names, or another full node of its cell that may invite',
+    'the peer must present the ticket to its issuer, or to a full node of that cell with the same rights',
   ),
   E_PASS_INVALID: refusal(
     'the relay does not know the issuer of the ticket as a full node of the mesh, or the pass was altered',
@@ -100,7 +108,7 @@ export const REFUSALS = {
   E_PASS_NO_ROUTE: refusal(
     'the relay cannot forward to the node that redeems the ticket',
     'check that the inviting node is running and connected, then try again; the ticket is not used up',
-    'nothing to do, unless the peer is a joiner of yours: then connect the inviting node to this one',
+    'nothing to do, unless you invited the peer; in that case, connect the inviting node to this one',
   ),
   E_PASS_BUSY: refusal(
     'the relay has reached its limit of joiners for this ticket or cell',
@@ -130,11 +138,11 @@ export const REFUSALS = {
   E_ADMISSION_TIMEOUT: refusal(
     'the admission exchange took too long',
     'check that the other node is alive and reachable, then try again',
-    'nothing to do, unless honest peers are cut: then the network or this machine is overloaded',
+    'nothing to do, unless your own peers time out too; then the network or this machine is overloaded',
   ),
   E_ADMISSION_MALFORMED: refusal('the other node does not speak the admission exchange', UPDATE, UPDATE),
   E_ADMISSION_UNAVAILABLE: refusal(
-    'the node cannot admit at the moment',
+    'the node cannot admit other nodes at the moment',
     'try again later: the ticket is not lost',
     "see this node's log: its cell did not answer in time, its own storage failed, its list of used tickets is full, or it still lacks old revocations",
   ),

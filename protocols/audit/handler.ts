@@ -67,7 +67,8 @@ export function createAuditHandler(init: AuditHandlerInit): Handler {
       const given = await count.run(peer.toString(), async () =>
         answer(await readRequest(stream, requestCodec, deadline), peer, signal),
       )
-      if (given === undefined) throw new CodedError('E_AUDIT_BUSY', 'too many requests of yours, or of all, at once')
+      if (given === undefined)
+        throw new CodedError('E_AUDIT_BUSY', 'too many concurrent requests, from this peer or in total')
       await writeFrame(stream, answerCodec.encode(given.result), signal)
     },
     fail,

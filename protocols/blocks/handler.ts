@@ -153,7 +153,7 @@ class Handler implements BlocksHandler {
 }
 
 function busy(): CodedError {
-  return new CodedError('E_BLOCKS_BUSY', 'too many streams of yours, or of all, are being served')
+  return new CodedError('E_BLOCKS_BUSY', 'too many concurrent streams, from this peer or in total')
 }
 
 async function firstFrame(stream: Stream, frames: AsyncGenerator<Uint8Array>): Promise<Request | undefined> {

@@ -27,7 +27,8 @@ export class Leases {
   /** @throws {CodedError} E_BLOCKS_BUSY when the peer has as many leases as it may */
   async run(peer: string, push: (lease: Lease) => Promise<CID | undefined>): Promise<void> {
     if (this.#isAtLimit(peer)) await this.#releaseOldestPinned(peer)
-    if (this.#isAtLimit(peer)) throw new CodedError('E_BLOCKS_BUSY', 'too many pushes of yours are not yet pinned')
+    if (this.#isAtLimit(peer))
+      throw new CodedError('E_BLOCKS_BUSY', 'too many pushes from this peer are not yet pinned')
     const lease = this.#open()
     const held: Held = { peer, timer: undefined, root: undefined }
     this.#held.set(lease, held)

@@ -103,7 +103,7 @@ class Push {
     if (++this.#total > MAX_PUSHED_BLOCKS)
       throw new CodedError('E_BLOCKS_BUSY', 'the push has reached its limit, so the rest will be fetched')
     if (this.#bytes > PUSH_WINDOW_BYTES || this.#blocks > PUSH_WINDOW_BLOCKS) {
-      throw new CodedError('E_BLOCKS_LIMIT', 'more was pushed than was acknowledged and the window allows')
+      throw new CodedError('E_BLOCKS_LIMIT', 'the peer pushed more unacknowledged data than the window allows')
     }
   }
 
@@ -111,7 +111,7 @@ class Push {
     const stored = { cid: cid.bytes, bytes: block.bytes.byteLength }
     try {
       if (!(await this.#sink.matches(cid, block.bytes))) {
-        throw new CodedError('E_BLOCKS_WRONG', `the bytes pushed as ${cid} are others`)
+        throw new CodedError('E_BLOCKS_WRONG', `the pushed bytes do not match ${cid}`)
       }
       // Lease the block before storing it, so that garbage collection cannot run in between.
       await this.#lease.add(cid)

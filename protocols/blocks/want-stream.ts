@@ -230,5 +230,5 @@ export class WantStream {
 }
 
 function wrong(cid: CID): CodedError {
-  return new CodedError('E_BLOCKS_WRONG', `the peer sent other bytes as ${cid}`)
+  return new CodedError('E_BLOCKS_WRONG', `the peer sent bytes that do not match ${cid}`)
 }

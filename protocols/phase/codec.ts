@@ -86,9 +86,12 @@ const fields = z.strictObject({
     .exactOptional(),
 })
 const body = fields
-  .refine(({ v, w }) => (v === 1) === (w === undefined), 'has ω exactly from version 2 on')
-  .refine(({ v, r }) => v >= 3 === (r !== undefined), 'has a reference exactly from version 3 on')
-  .refine(({ v, l, x }) => (v === 4) === ((l ?? x) !== undefined), 'has a slip or an event exactly if its version is 4')
+  .refine(({ v, w }) => (v === 1) === (w === undefined), 'must have ω from version 2 on, and not before')
+  .refine(({ v, r }) => v >= 3 === (r !== undefined), 'must have a reference from version 3 on, and not before')
+  .refine(
+    ({ v, l, x }) => (v === 4) === ((l ?? x) !== undefined),
+    'must have a slip or an event in version 4, and in no other version',
+  )
   .refine(
     ({ r, s: [re, im], f, u, l, x }) => (r === 'mesh' ? re >= 0 && im === 0 : (f ?? u ?? l ?? x) === undefined),
     'does not fit its reference',

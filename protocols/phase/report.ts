@@ -11,7 +11,7 @@ const USUAL_MAX_AGE_MS = 420_000
 /** @returns the envelope to publish, ≤ 512 bytes */
 export async function signReport(key: Ed25519PrivateKey, report: PhaseReport): Promise<Uint8Array> {
   if (!equals(key.publicKey.raw, report.author)) {
-    throw new CodedError('E_REPORT_AUTHOR', 'a report is signed by its author and nobody else')
+    throw new CodedError('E_REPORT_AUTHOR', 'only its author can sign a report')
   }
   const body = encodeReport(report)
   return envelopeCodec.encode({ b: body, s: await sign(key, PHASE_DOMAIN, body) })

@@ -33,7 +33,7 @@ export interface PinsHandlerInit {
 export function createPinsHandler(init: PinsHandlerInit): Handler {
   const requests = new WorkCount(MAX_REQUESTS_PER_PEER, MAX_REQUESTS)
   async function answer(peer: PeerId, { op, args }: PinsRequest, signal: AbortSignal): Promise<PinsAnswer> {
-    if (!init.isLightClient(peer)) throw new CodedError('E_PINS_STRANGER', 'this node is of another cell')
+    if (!init.isLightClient(peer)) throw new CodedError('E_PINS_STRANGER', 'this node belongs to another cell')
     const served = await requests.run(peer.toString(), () => init.serve(op, args, signal, peer))
     if (served === undefined) throw busy()
     return { type: 'done', document: served.result } as PinsAnswer

@@ -61,7 +61,7 @@ async function* rowsOf(frames: AsyncIterable<Uint8Array>): AsyncGenerator<unknow
   }
   if (last?.type === 'error') throw new CodedError(last.code, last.message, { hint: last.hint })
   if (last?.type !== 'end') throw new CodedError('E_QUERY_PROTOCOL', 'the answer was interrupted')
-  if (last.rows !== rows) throw new CodedError('E_QUERY_PROTOCOL', `${rows} rows came, ${last.rows} were sent`)
+  if (last.rows !== rows) throw new CodedError('E_QUERY_PROTOCOL', `${rows} rows arrived, but ${last.rows} were sent`)
 }
 
 function failure(cause: unknown, wasOpen: boolean): CodedError {
@@ -70,7 +70,7 @@ function failure(cause: unknown, wasOpen: boolean): CodedError {
   }
   if (wasOpen) return new CodedError('E_QUERY_PROTOCOL', `the answer was interrupted: ${messageOf(cause)}`, { cause })
   return new CodedError('E_PEER_UNREACHABLE', `the peer cannot be reached: ${messageOf(cause)}`, {
-    hint: 'see with `kairos peers` who is connected',
+    hint: '`kairos peers` shows which peers are connected',
     cause,
   })
 }

@@ -37,7 +37,7 @@ export function createQueryHandler(init: QueryHandlerInit): Handler {
     const { what, params } = request
     if (!init.topics.includes(what)) {
       const hint = `it answers ${init.topics.join(', ')}`
-      yield* refusal(new CodedError('E_QUERY_UNKNOWN', `this node answers no "${what}"`, { hint }))
+      yield* refusal(new CodedError('E_QUERY_UNKNOWN', `this node does not know the query "${what}"`, { hint }))
       return
     }
     let rows = 0

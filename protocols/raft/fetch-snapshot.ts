@@ -163,7 +163,7 @@ function checked(cid: CID, bytes: Uint8Array | undefined): Block {
   }
   const digest = cid.multihash.code === SHA2_256 ? createHash('sha256').update(bytes).digest() : undefined
   if (digest === undefined || !equals(digest, cid.multihash.digest)) {
-    throw new CodedError('E_RAFT_BLOCK_WRONG', `the bytes are not those of ${cid}`)
+    throw new CodedError('E_RAFT_BLOCK_WRONG', `the received bytes do not match ${cid}`)
   }
   return { cid, bytes }
 }

@@ -71,7 +71,7 @@ class Handler implements RaftHandler {
   async #onStream(stream: Stream, { remotePeer }: Connection): Promise<void> {
     try {
       if (this.#init.memberOf(remotePeer) === undefined) {
-        await this.#refuse(stream, remotePeer, 'E_RAFT_STRANGER', 'this node is of another cell')
+        await this.#refuse(stream, remotePeer, 'E_RAFT_STRANGER', 'this node belongs to another cell')
         return
       }
       await this.#serve(stream, remotePeer)

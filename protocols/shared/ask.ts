@@ -99,7 +99,7 @@ class RequestDeadline {
     if (brokenCode !== undefined)
       return new CodedError(brokenCode, `the answer was interrupted: ${messageOf(cause)}`, { cause })
     return new CodedError('E_PEER_UNREACHABLE', `the peer cannot be reached: ${messageOf(cause)}`, {
-      hint: 'see with `kairos peers` who is connected',
+      hint: '`kairos peers` shows which peers are connected',
       cause,
     })
   }

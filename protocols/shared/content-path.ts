@@ -101,14 +101,14 @@ export function checkName(name: string): string {
   if (name !== '..' && name.split('\\').includes('..'))
     throw new CodedError(
       'E_PATH_UNSAFE',
-      `${name} has .. beside a backslash, and would lead out of its directory on Windows`,
+      `${name} has .. next to a backslash, so it would lead out of its directory on Windows`,
       {
-        hint: 'rename it, or move the whole as an archive with --car',
+        hint: 'rename it, or transfer the whole tree as an archive with --car',
       },
     )
   if (name === '' || name === '.' || name === '..' || /[/\0]/.test(name)) {
     throw new CodedError('E_PATH_UNSAFE', `${JSON.stringify(name)} is not a usable file name`, {
-      hint: 'fetch the other entries by their own paths, or the whole as an archive with --car',
+      hint: 'fetch the other entries by their own paths, or the whole tree as an archive with --car',
     })
   }
   return name

@@ -12,14 +12,17 @@ export function checkStatus(status: PeerStatus, certified: Certified): StatusRef
   if (Math.abs(status.protocolVersion - PROTOCOL_VERSION) > MAX_VERSION_DISTANCE) {
     return {
       code: 'E_VERSION_UNSUPPORTED',
-      message: `you speak version ${status.protocolVersion} of the protocols, this node ${PROTOCOL_VERSION}: update the older one`,
+      message: `you speak protocol version ${status.protocolVersion}, but this node speaks ${PROTOCOL_VERSION}; update the older node`,
     }
   }
   if (status.role !== certified.role) {
-    return { code: 'E_STATUS_ROLE', message: `you run as ${status.role}, your certificate says ${certified.role}` }
+    return { code: 'E_STATUS_ROLE', message: `you run as ${status.role}, but your certificate says ${certified.role}` }
   }
   if (status.cell !== certified.cell) {
-    return { code: 'E_STATUS_CELL', message: `you name the cell ${status.cell}, your certificate ${certified.cell}` }
+    return {
+      code: 'E_STATUS_CELL',
+      message: `you name the cell ${status.cell}, but your certificate says ${certified.cell}`,
+    }
   }
   return undefined
 }

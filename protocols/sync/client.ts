@@ -85,7 +85,7 @@ class Client implements SyncClient {
       }
       // Epochs need valid signatures, but heartbeats cost the sender nothing and could keep this node busy.
       if (++heads > MAX_EARLY_HEADS + (performance.now() - since) / MIN_HEARTBEAT_MS)
-        throw broken('signs of life without a pause')
+        throw broken('the peer sends keep-alive messages too often')
       yield { head: headOf(answer) }
     }
     throw brokenOff()
@@ -115,7 +115,7 @@ class Client implements SyncClient {
 }
 
 function epochOf(answer: SyncAnswer, height: number): SyncEpoch {
-  if (answer.type !== 'epoch' || answer.height !== height) throw broken(`no epoch ${height} where it was its turn`)
+  if (answer.type !== 'epoch' || answer.height !== height) throw broken(`the peer skipped epoch ${height}`)
   return { height, block: answer.block, certificate: answer.certificate }
 }
 

@@ -104,7 +104,7 @@ describe('a node under a real systemd', () => {
       systemctl enable kairos; loginctl enable-linger root`)
     const asRoot = (script: string) => attempt('runuser -l root -c sh', script).text
     expect(asRoot(`${SERVER} up`)).to.contain('runs as a service')
-    expect(asRoot('kairos up')).to.contain('this machine has a node in /var/lib/kairos')
+    expect(asRoot('kairos up')).to.contain('this machine already has a node in /var/lib/kairos')
     expect(asRoot(`${SERVER} service install`)).to.contain('no service is installed')
     expect(root('find /root -name "kairos-*.service"; systemctl is-active kairos')).to.equal('active')
     await reboot()

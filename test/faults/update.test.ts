@@ -135,7 +135,9 @@ describe('a cell of three nodes that updates itself under writes', function () {
     expect(migrated()).to.deep.equal(cell.names)
     await eventually('the new command is used', async () => (await cell.call('b', 'later', { body: {} })).ok)
     expect((await update('rollback')).stderr).to.match(/E_UPDATE_STATE: release 91.0.0 is confirmed/)
-    expect((await update('apply', good)).stderr).to.match(/E_UPDATE_RELEASE: .* 90.0.0 is older than 91.0.0/)
+    expect((await update('apply', good)).stderr).to.match(
+      /E_UPDATE_RELEASE: .* 90.0.0 is older than the running version 91.0.0/,
+    )
     for (const name of cell.names)
       expect(readdirSync(cell.stage.path(name, 'update/releases'))).to.have.members([good, cid])
   })

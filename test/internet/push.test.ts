@@ -61,7 +61,7 @@ describe('notifications in Firefox', () => {
 
   it('refuses a push service whose name leads to the node’s own machine', async () => {
     await click()
-    await says('leads to an address that is not public')
+    await says('resolves to an address that is not public')
     expect(await firefox('acks')).to.eql([])
   })
 

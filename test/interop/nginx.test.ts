@@ -60,6 +60,6 @@ describe('the API behind nginx with its default settings, under a path prefix (s
     await node.stop('SIGKILL')
     const { code, stderr } = await end
     expect([code, stderr]).to.deep.equal([2, stderr])
-    expect((await through('id')).stderr).to.include('does not answer the proxy')
+    expect((await through('id')).stderr).to.include('the proxy gets no answer from the node')
   })
 })

@@ -117,7 +117,9 @@ class Simulation {
       )
       const skipped = disk.folds ? merger!.skipped : [...hiding, ...halfMoves]
       for (const { reason } of skipped.filter((one) => !halfMoves.includes(one)))
-        expect(reason).to.match(/cannot tell the name|keeps its old name|not empty|in place of a synced directory/)
+        expect(reason).to.match(
+          /cannot distinguish the name|keeps its old name|not empty|in place of a synced directory/,
+        )
       const isSkipped = (path: string) => skipped.some((skip) => `${path}/`.startsWith(`${skip.path}/`))
       const synced = (all: object) => Object.fromEntries(Object.entries(all).filter(([path]) => !isSkipped(path)))
       expect(synced(files)).to.deep.equal(synced(stored))

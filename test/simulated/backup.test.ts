@@ -19,7 +19,7 @@ describe('a backup of a cell with lost pins', function () {
       const { code, stdout, stderr } = await mesh.stage.kairos('tower', args, { timeoutMs: 100_000 })
       expect(code, stderr).to.equal(5)
       expect(JSON.parse(stdout)).to.include({ incompletePins: 40 }).and.have.property('blocks').at.least(8)
-      expect((await mesh.kairos('tower', 'doctor', '--all')).stdout).to.contain('no whole backup')
+      expect((await mesh.kairos('tower', 'doctor', '--all')).stdout).to.contain('no complete backup')
     } finally {
       await mesh.close()
     }

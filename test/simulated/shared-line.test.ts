@@ -29,7 +29,7 @@ describe('a household with a slow line or an absent holder', function () {
       if (status === 'pinning') expect([reason?.code ?? 'fetching', attempts]).to.deep.equal(['fetching', 0])
       return progress?.blocks >= 4
     })
-    const held = 'network.download_rate_bytes holds downloads back to 128 KiB a second'
+    const held = 'network.download_rate_bytes limits downloads to 128 KiB a second'
     expect((await mesh.json('nas', 'status')).warnings).to.include(held)
     await mesh.did('nas', 'kv', 'set', 'beside', 'the transfer')
     await mesh.did('nas', 'config', 'set', 'network.download_rate_bytes', '')

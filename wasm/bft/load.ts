@@ -5,13 +5,13 @@ import { decodeEffects, encodeInput, encodeStart } from './codec.ts'
 import { type CreateEngine, type Engine, type EngineHost, EngineRefusal, type EngineRefusalCode } from './types.ts'
 
 const MESSAGES: Record<EngineRefusalCode, string> = {
-  E_BFT_INPUT: 'not an input that the engine takes here',
+  E_BFT_INPUT: 'the engine does not accept this input in its current state',
   E_BFT_MESSAGE: 'not a message of a validator',
   E_BFT_HEIGHT: 'not of this height',
   E_BFT_ROUND: 'of a round that is too far ahead',
   E_BFT_VALIDATOR: 'of nobody who has a say here',
   E_BFT_SIGNATURE: 'its signature is not valid',
-  E_BFT_CERTIFICATE: 'a certificate with an invalid signature, or short of its power',
+  E_BFT_CERTIFICATE: 'a certificate with an invalid signature or too little voting power',
   E_BFT_EXTENSION: 'a vote whose extension is missing, out of place or not well formed',
 }
 

@@ -28,7 +28,7 @@ export class ByteWriter {
 
   /** A whole number under 2^53, in eight bytes. */
   whole(value: number): this {
-    if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is no whole number under 2^53`)
+    if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is not a whole number under 2^53`)
     this.#room(8)
     this.#view.setUint32(this.#at, value % HIGH, true)
     this.#view.setUint32(this.#at + 4, Math.floor(value / HIGH), true)

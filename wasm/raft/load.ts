@@ -5,8 +5,8 @@ import { decodeEffects, encodeInput, encodeStart } from './codec.ts'
 import { type CreateEngine, type Engine, EngineRefusal, type EngineRefusalCode } from './types.ts'
 
 const MESSAGES: Record<EngineRefusalCode, string> = {
-  E_RAFT_INPUT: 'not an input that the engine takes here',
-  E_RAFT_MESSAGE: 'not a message of a member that keeps the rules of Raft',
+  E_RAFT_INPUT: 'the engine does not accept this input in its current state',
+  E_RAFT_MESSAGE: 'the message violates the rules of Raft',
   E_RAFT_DROPPED: 'nobody can take a proposal now',
 }
 

@@ -22,7 +22,7 @@ export async function refusalOf(response: IncomingMessage): Promise<CodedError> 
       'E_NOT_A_NODE',
       `the API answered ${statusCode} and points to ${headers.location ?? 'nowhere'}`,
       {
-        hint: 'give the final address with --api: the token is not sent on to another one',
+        hint: 'give the final address with --api, because the token is not sent after a redirect',
       },
     )
   if (statusCode === 413)
@@ -30,7 +30,7 @@ export async function refusalOf(response: IncomingMessage): Promise<CodedError> 
       hint: 'raise its limit; in nginx that is client_max_body_size',
     })
   if (statusCode === 502 || statusCode === 504)
-    return new CodedError('E_NODE_UNREACHABLE', `the node does not answer the proxy in front of it (${statusCode})`, {
+    return new CodedError('E_NODE_UNREACHABLE', `the proxy gets no answer from the node (${statusCode})`, {
       hint: 'check that the node is running and that the proxy’s timeout is long enough',
     })
   return new CodedError('E_NOT_A_NODE', `the API answered ${statusCode} without a document`, { hint: CHECK_API })

@@ -200,7 +200,7 @@ async function findNode({ flags, env }: Io): Promise<Access> {
 function tokenNeeded(url: string): CodedError {
   return new CodedError(
     'E_TOKEN_NEEDED',
-    `${url} is not the API of the node on this path, which gets this path's token`,
+    `${url} is not the API of the node on this path, so that node’s token is not sent there`,
     {
       hint: 'give the token of that node with --token or KAIROS_TOKEN, or its directory with --path',
     },

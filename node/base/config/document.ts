@@ -43,7 +43,7 @@ export class ConfigDocument {
     const fault = yaml.errors[0]
     if (fault !== undefined) throw invalid(`${file}:${lines.linePos(fault.pos[0]).line}: ${fault.message}`)
     if (yaml.contents !== null && !isMap(yaml.contents) && !isEmptyScalar(yaml.contents)) {
-      throw invalid(`${file}:1: not a list of keys and values`)
+      throw invalid(`${file}:1: the file must be a YAML mapping of keys to values`)
     }
     return new ConfigDocument(schema, file, yaml, lines)
   }
@@ -62,7 +62,7 @@ export class ConfigDocument {
     if (wrapped === undefined) return rest
     if (wrapped === null || typeof wrapped !== 'object') throw invalid(`${this.file}: ${WRAPPER} holds no sections`)
     const twice = Object.keys(rest).find((key) => key in wrapped)
-    if (twice !== undefined) throw invalid(`${this.file}: ${twice} is there twice, inside ${WRAPPER} and beside it`)
+    if (twice !== undefined) throw invalid(`${this.file}: ${twice} appears twice, both inside ${WRAPPER} and beside it`)
     return { ...wrapped, ...rest }
   }
 
@@ -91,8 +91,8 @@ export class ConfigDocument {
     const info = this.#schema.keys.get(key)
     if (info === undefined) throw unknownKey(this.#schema.keys, key)
     if (info.isIdle)
-      throw new CodedError('E_CONFIG_IDLE', `${key} was not set: nothing reads it, so it would change nothing`, {
-        hint: 'a file that has the key still loads',
+      throw new CodedError('E_CONFIG_IDLE', `${key} was not set, because this key has no effect`, {
+        hint: 'a configuration file that contains the key still loads',
       })
     const path = this.#locate(key.split('.'))
     for (let depth = 1; depth < path.length; depth++) {

@@ -28,7 +28,7 @@ export function parseConfig({ type, keys }: Schema, raw: unknown, place: Place):
   const missing = issues.filter(({ path }) => valueAt(raw, path) === undefined).map(({ path }) => formatKey(path))
   if (unknown.length === 0)
     throw new CodedError('E_CONFIG_INVALID', message, {
-      hint: 'kairos config validate checks it again',
+      hint: 'correct the file, and check it with `kairos config validate`',
       details: missing.length > 0 ? { kind: 'missing-keys', values: missing } : undefined,
     })
   const nearest = unknown.map((path) => nearestKey(keys, formatKey(path))).join(', ')

@@ -24,8 +24,8 @@ const findDanglingFile = ({ config, key }: Paths): string | undefined =>
 export async function prepareSurvey(paths: Paths, role: string): Promise<SurveyInit> {
   const link = findDanglingFile(paths)
   if (link !== undefined)
-    throw new CodedError('E_STORAGE_UNWRITABLE', `${link} is a link that leads nowhere`, {
-      hint: 'mount its drive, or put the file in the place of the link',
+    throw new CodedError('E_STORAGE_UNWRITABLE', `${link} is a broken symbolic link`, {
+      hint: 'mount its drive, or replace the link with the file',
     })
   return { paths, role, peerId: await peerIdOfKey(paths.key).catch(() => undefined) }
 }
@@ -51,7 +51,7 @@ export async function requireDrivesOf(paths: Paths, config: Config): Promise<voi
 export async function obstacleOf(paths: Paths, env: NodeJS.ProcessEnv): Promise<string | undefined> {
   if (lacksNode(paths)) return `there is no node in ${paths.root}; waiting for its drive`
   const link = findDanglingFile(paths)
-  if (link !== undefined) return `${link} is a link that leads nowhere; waiting for its drive`
+  if (link !== undefined) return `${link} is a broken symbolic link; waiting for its drive`
   const faults = findStoreFaults(await loadSurvey(paths, env))
   if (faults.length === 0) return undefined
   return `${faults.map(describeStoreFault).join('; ')}; waiting for its drive: ${adviseOnStoreFaults(faults).text}`

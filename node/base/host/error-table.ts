@@ -27,7 +27,7 @@ export const CORE_ERRORS: ErrorTable = {
   E_NODE_VERSION: failed('The version of Node is too old to run a node.'),
   E_EXISTS: refused('The output path already exists.'),
   E_INVALID_INPUT: invalid('A value is out of range or conflicts with another value.'),
-  E_PATH_KIND: invalid('A path is neither a file nor a directory, or a directory without -r.'),
+  E_PATH_KIND: invalid('A path is neither a file nor a directory, or it is a directory and -r was not given.'),
   E_NOT_A_NODE: invalid('The server at this address is not a Kairos API.'),
 
   // HTTP API.
@@ -63,14 +63,16 @@ export const CORE_ERRORS: ErrorTable = {
   E_SERVICE: failed('The service manager has refused the service, or its node did not start or stop.'),
   E_KEY_EXISTS: refused('A key already exists; it is never overwritten.'),
   E_KEY_MISSING: refused('There is no node key; `kairos init` makes one.', 404),
-  E_KEY_SEALED: refused('The sealed node key does not open: the passphrase, the TPM or a measurement is another one.'),
-  E_KEY_ROLLBACK: refused('The directory of a sealed node was put back from an earlier run.'),
+  E_KEY_SEALED: refused(
+    'The sealed node key cannot be opened, because the passphrase is wrong, or the TPM or a measurement has changed.',
+  ),
+  E_KEY_ROLLBACK: refused('The directory of a sealed node was replaced with an older copy.'),
   E_TPM_UNAVAILABLE: unreachable('The TPM or tpm2-tools cannot be used.'),
   E_TPM_REFUSED: refused('The TPM has refused a command.'),
   E_KEY_INVALID: invalid('The key file does not contain an ed25519 key.'),
   E_DATA_VERSION: refused('The data were written by a newer release.'),
   E_DISK_FULL: io('No space is left on the disk.', 507),
-  E_STORAGE_UNWRITABLE: io('A path cannot be written, or a store is not in its place.'),
+  E_STORAGE_UNWRITABLE: io('A path cannot be written, or a store is missing from its directory.'),
   E_STORAGE_IO: io('The disk reports an error.'),
   E_STORAGE_SYNC: io('An fsync failed, so the node writes nothing more to this disk.'),
   E_STORAGE_CORRUPT: io('Stored data do not match their checksum.'),

@@ -13,8 +13,8 @@ import {
 /** With less free disk space, the node may soon be unable to write. */
 export const LEAST_FREE_BYTES = 1_073_741_824
 
-export const SINCE_THE_START = 'It tells what has happened since the node started.'
-export const AT_THE_SENSOR = 'Its cause lies at a sensor.'
+export const SINCE_THE_START = 'This finding counts what has happened since the node started.'
+export const AT_THE_SENSOR = 'The cause is at a sensor.'
 export const REPORT_BUG = suggest`this is a bug: report it with kairos doctor --bundle FILE; ${phrase('restarting the node', RESTART)} clears this finding`
 
 const command = z.object({

@@ -125,7 +125,7 @@ export class App {
     const { upgrade } = route.answers
     if (upgrade !== undefined) {
       if (!isUpgrade)
-        throw new CodedError('E_PARAMETER', `${route.path} only upgrades a connection`, {
+        throw new CodedError('E_PARAMETER', `${route.path} accepts only requests to upgrade the connection`, {
           hint: `send the headers "Connection: Upgrade" and "Upgrade: ${upgrade}"`,
         })
       // Browsers apply no same-origin policy to WebSockets, and send a host's cookies from all of its ports.

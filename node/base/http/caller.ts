@@ -62,7 +62,7 @@ export function checkRight({ right }: Caller, policy: Policy): void {
   if (policy === 'none' || right === 'admin' || right === policy) return
   if (right !== 'read') throw unauthorized('the request has no token')
   throw new CodedError('E_READ_ONLY', 'this session is read-only', {
-    hint: 'run `kairos ui` to open a page that may change things',
+    hint: 'run `kairos ui` to open a page with write access',
   })
 }
 

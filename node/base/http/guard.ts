@@ -12,7 +12,7 @@ export function checkHost(host: string | undefined, allowed: readonly string[], 
   const name = hostName(host)
   const known = [...LOOPBACK_NAMES, ...allowed, localAddress]
   if (name !== undefined && (known.includes(name) || known.map(normalized).includes(normalized(name)))) return
-  throw new CodedError('E_HOST_REFUSED', `the Host ${quoted(host)} is not a name of this API`, {
+  throw new CodedError('E_HOST_REFUSED', `the Host header ${quoted(host)} is not an allowed name of this API`, {
     hint: 'add the name to api.allow_hosts',
   })
 }

@@ -15,7 +15,7 @@ export const lineOfText = (max: number) =>
     .max(max)
     .superRefine((text, { addIssue }) => {
       const fault = text.isWellFormed() ? controlIn(text) : 'half of a surrogate pair'
-      if (fault !== undefined) addIssue({ code: 'custom', message: `holds ${fault}: leave that out` })
+      if (fault !== undefined) addIssue({ code: 'custom', message: `contains ${fault}, which is not allowed` })
     })
 
 const CONTROL_NAMES: Readonly<Record<string, string>> = { '\t': 'a tab', '\n': 'a line break', '\r': 'a line break' }

@@ -70,10 +70,7 @@ export function advanceCounter(file: string, seal: TpmSeal, key: Ed25519PrivateK
 
 export function putBack(): CodedError {
   return new CodedError('E_KEY_ROLLBACK', 'the TPM’s counter shows that this directory is from an earlier run', {
-    hint:
-      'an old directory has forgotten votes and revocations, so put the newest one back. If that is lost, let a new ' +
-      'node join in its place, or run `kairos restore FILE` if the cell is lost too. `kairos key unseal --force` ' +
-      'accepts this directory as it is',
+    hint: 'an older copy lacks later votes and revocations, so put the newest copy of the directory back. If that copy is lost, let a new node join in place of this one, or run `kairos restore FILE` if the cell is lost too. `kairos key unseal --force` accepts this directory as it is',
   })
 }
 

@@ -15,7 +15,7 @@ export function askPassphrase(given: Io, prompt = 'Passphrase of the node key: '
     const file = io.env[VARIABLE]
     if (file) return (await readText(io, file, MAX_BYTES)).replace(/\r?\n$/, '')
     if (io.stdin.isTTY === true && io.stderr.isTTY === true) return askTerminal(io, prompt)
-    throw new CodedError('E_KEY_SEALED', 'the node key needs a passphrase, and there is no terminal to ask at', {
+    throw new CodedError('E_KEY_SEALED', 'the node key needs a passphrase, and there is no terminal to prompt for it', {
       hint: `set ${VARIABLE} to a file or pipe that holds it, or to - for standard input`,
     })
   })

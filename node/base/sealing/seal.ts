@@ -41,7 +41,7 @@ export function sealWithTpm(key: Ed25519PrivateKey, name: string, pcrs: number[]
     const text = async (file: string) => (await tpm.read(file)).toString('base64')
     const object = { pcrs, public: await text('public'), private: await text('private') }
     // A seal that does not open must show now, while the key is still on the disk.
-    if (!(await unsealSeed(tpm, object)).equals(seedOf(key))) throw stillSealed('the TPM has returned another key')
+    if (!(await unsealSeed(tpm, object)).equals(seedOf(key))) throw stillSealed('the TPM returned a different key')
     const counter = await createCounter(tpm, key)
     return { version: 1, peerId: key.publicKey.toString(), with: 'tpm', tpm: name, ...object, counter }
   })
@@ -52,7 +52,7 @@ export async function openSeal(seal: Seal, passphrase?: AskPassphrase): Promise<
   const seed = await (seal.with === 'tpm' ? seedFromTpm(seal) : seedFromPassphrase(seal, passphrase))
   const key = guard(await generateKeyPairFromSeed('Ed25519', Uint8Array.from(seed)))
   if (key.publicKey.toString() === seal.peerId) return key
-  throw stillSealed(`the seal holds another key than that of ${seal.peerId}`)
+  throw stillSealed(`the sealed key is not the key of ${seal.peerId}`)
 }
 
 async function seedFromPassphrase({ salt, box, peerId }: PassphraseSeal, ask?: AskPassphrase): Promise<Buffer> {
@@ -71,7 +71,7 @@ async function seedFromTpm(seal: TpmSeal): Promise<Buffer> {
   } catch (error) {
     if (isRefusal(error, REASONS.policyFailed))
       throw stillSealed(
-        `the TPM keeps the node key, because PCR ${seal.pcrs.join(',')} has changed since the key was sealed`,
+        `the TPM refuses to unseal the node key, because PCR ${seal.pcrs.join(',')} has changed since the key was sealed`,
         'if you have not changed the firmware or the boot chain, find out who has',
       )
     if (isRefusal(error))

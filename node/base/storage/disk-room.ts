@@ -74,7 +74,11 @@ export class DiskRoom {
     if (this.#left < bytes || performance.now() - this.#lookedAt > LOOK_AGAIN_MS) await this.#lookAgain()
     if (this.#left < bytes) {
       const { path, hint } = this.#init
-      throw new CodedError('E_DISK_FULL', `the disk of ${path} is full but for what the node itself needs`, { hint })
+      throw new CodedError(
+        'E_DISK_FULL',
+        `the disk of ${path} is full; the remaining space is reserved for the node’s own records`,
+        { hint },
+      )
     }
     this.#left -= bytes
     this.#underWay += bytes

@@ -115,7 +115,7 @@ async function checkMode(path: string, mode: number, wanted: number): Promise<vo
   if (!(await keepsModes(wanted === DIRECTORY_MODE ? path : dirname(path))))
     throw new CodedError(
       'E_MODE_TOO_WIDE',
-      `${nameFileSystem(path)} keeps no modes, so other users could read the secrets in ${path}`,
+      `the file system of ${nameFileSystem(path)} does not support file permissions, so other users could read the secrets in ${path}`,
       {
         hint: 'choose a place on another file system, such as ext4. `kairos config set content.path DIR` can still put the content on this one',
       },
@@ -123,7 +123,7 @@ async function checkMode(path: string, mode: number, wanted: number): Promise<vo
   const octal = (bits: number) => (bits & 0o777).toString(8).padStart(4, '0')
   throw new CodedError(
     'E_MODE_TOO_WIDE',
-    `${path} has mode ${octal(mode)}: others can get at it, ${octal(wanted)} is asked`,
+    `other users can access ${path} (mode ${octal(mode)}); its mode must be ${octal(wanted)}`,
     {
       hint: `chmod ${octal(wanted)} '${path}'`,
     },

@@ -28,7 +28,7 @@ export async function createNodeKey(file: string): Promise<Ed25519PrivateKey> {
     await writeFileDurable(file, formatNodeKey(key), { exclusive: true })
   } catch (error) {
     if ((error as { cause?: NodeJS.ErrnoException }).cause?.code !== 'EEXIST') throw error
-    throw new CodedError('E_KEY_EXISTS', `there is a key already: ${file}`, {
+    throw new CodedError('E_KEY_EXISTS', `a node key already exists: ${file}`, {
       hint: 'use it, or choose another directory with --path',
     })
   }
@@ -56,7 +56,7 @@ export function readKeyFile(file: string): Promise<string> {
   return readSecretFile(file).catch((error: unknown) => {
     if (!isMissing((error as { cause?: unknown }).cause)) throw error
     const hint = existsSync(join(dirname(file), 'genesis'))
-      ? suggest`this node had one, so ${KEY_REMEDY}`
+      ? suggest`this node had a key before, so ${KEY_REMEDY}`
       : NO_NODE_REMEDY
     throw new CodedError('E_KEY_MISSING', `no node key at ${file}`, { hint })
   })

@@ -80,7 +80,7 @@ const isMounted = (path: string): boolean =>
 
 function immovable(path: string): CodedError {
   return new CodedError('E_STORAGE_UNWRITABLE', `${path} is a mount point, so it cannot be set aside`, {
-    hint: `mount its drive elsewhere, make ${path} a symbolic link to that place, and run the command again. The drive then keeps the old store, and the new one takes the place of the link`,
+    hint: `mount its drive elsewhere, make ${path} a symbolic link to that place, and run the command again. The old store then stays on the drive, and a new store replaces the link`,
   })
 }
 

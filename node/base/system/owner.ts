@@ -29,7 +29,7 @@ export function findOtherOwner({ root, key, data }: Paths): Stats | undefined {
 
 function refusal(root: string, user: string, why: string): CodedError {
   return new CodedError('E_STORAGE_UNWRITABLE', `the node in ${root} belongs to the user ${user}, ${why}`, {
-    hint: 'nothing was changed; run a program that this user can read, as this user, for example with runuser or sudo -u',
+    hint: 'nothing was changed; run the command as that user, from an installation that the user can read, for example with runuser or sudo -u',
   })
 }
 

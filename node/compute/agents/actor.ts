@@ -103,7 +103,7 @@ export class Actor {
   ask(question: Question): Promise<unknown> {
     checkMethod(this.#name, this.settings, question.method)
     if (this.#queue.length >= MAX_MAIL || this.#askedBytes > MAX_WAITING_BYTES)
-      throw new CodedError('E_AGENT_BUSY', `${this.#name} has too many questions`)
+      throw new CodedError('E_AGENT_BUSY', `${this.#name} has too many unanswered questions`)
     const deadline = this.#ports.clock.now() + question.timeoutMs
     const bytes = JSON.stringify(question.arg ?? null).length
     this.#askedBytes += bytes

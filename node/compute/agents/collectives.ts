@@ -107,7 +107,9 @@ async function askAll(context: Context, call: Asking): Promise<route.Verdict> {
   const record = await find(context, name)
   checkMethod(name, settingsOf(record), method)
   if (record.size === 0)
-    throw new CodedError('E_AGENT_UNKNOWN', `${name} has no members`, { hint: 'see `kairos collective scale`' })
+    throw new CodedError('E_AGENT_UNKNOWN', `${name} has no members`, {
+      hint: 'add members with `kairos collective scale`',
+    })
   const { answers, missing } = await gather(context, membersOf(name, record.size), call)
   const rank = ({ member, item }: { member: string; item?: number }): number => item ?? Number(member.split('.')[1])
   for (const list of vote === 'first' ? [missing] : [answers, missing]) list.sort((a, b) => rank(a) - rank(b))

@@ -94,7 +94,10 @@ export async function prepare(context: Context, request: Request, before?: Progr
     if (trigger in settings && !settings.methods.includes(method))
       throw invalid(`the script has no method ${method}, which one of its triggers needs`, `add ${method}(input, me)`)
   if (settings.whenLocked !== undefined && !Object.keys(METHOD_OF).some((trigger) => trigger in settings))
-    throw invalid('a gate holds back triggers, and there is none', 'add --on, --keys, --topic, --every or --cron')
+    throw invalid(
+      'a gate applies only to triggers, and the agent has no trigger',
+      'add --on, --keys, --topic, --every or --cron',
+    )
   return {
     code,
     settings: smallJson(`the ${settings.profile ? 'profile with the ' : ''}list of settings and methods`, settings),

@@ -82,7 +82,7 @@ export class Router {
         'E_OUTCOME_UNKNOWN',
         `${call.agent} may or may not have handled the message: ${messageOf(cause)}`,
         {
-          hint: 'a message that is sent again with the same id counts once',
+          hint: 'you can safely send it again with the same id, because an id is handled only once',
         },
       )
     for (let tries = 0; ; tries++) {

@@ -37,7 +37,8 @@ export function checkMethod(name: string, { methods }: Settings, method: string)
   const open = methods.filter((one) => !RESERVED.includes(one))
   if (open.includes(method)) return
   const message = RESERVED.includes(method) ? `only the node calls ${method}` : `${name} has no method ${method}`
-  const hint = open.length === 0 ? 'the agent has no method for messages' : `its methods are ${open.join(', ')}`
+  const hint =
+    open.length === 0 ? 'the agent has no method that handles messages' : `its methods are ${open.join(', ')}`
   throw new CodedError('E_AGENT_METHOD', message, { hint })
 }
 
@@ -48,7 +49,7 @@ export function smallJson(what: string, value: unknown, maxBytes = SMALL_VALUE_B
     canonicalJson(value)
     text = JSON.stringify(value) ?? 'null'
   } catch (error) {
-    throw new CodedError('E_AGENT_TOO_LARGE', `${what} cannot be kept: ${messageOf(error)}`)
+    throw new CodedError('E_AGENT_TOO_LARGE', `${what} cannot be stored: ${messageOf(error)}`)
   }
   const bytes = Buffer.byteLength(text)
   if (bytes <= maxBytes) return text

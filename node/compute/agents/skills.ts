@@ -55,7 +55,7 @@ export function createSkills(
   async function routeOf({ skill, params }: SkillCall): Promise<Route> {
     const route = (await table()).get(skill)
     if (route === undefined) throw refusal(`there is no skill ${skill}`)
-    if (isEndless(route, params)) throw refusal(`${skill} never ends; start the agent with a trigger instead`)
+    if (isEndless(route, params)) throw refusal(`${skill} is an endless stream; start the agent with a trigger instead`)
     if (route.accepts.length > 0 && !route.accepts.includes(JSON_TYPE) && typeof params['body'] !== 'string')
       throw refusal(`${skill} needs its upload as text in the parameter body`)
     return route

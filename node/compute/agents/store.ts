@@ -58,9 +58,13 @@ export class Store {
     if (this.#partsOf(code) !== undefined) return code
     const packed = await promisify(deflateRaw)(bytes)
     if (bytes.length > MAX_SCRIPT_BYTES || packed.length > MAX_CODE_BYTES)
-      throw new CodedError('E_AGENT_TOO_LARGE', 'an agent’s script may have 4 MiB, and 512 KiB when compressed', {
-        hint: 'add data with `kairos add`, and read it with the skill cat',
-      })
+      throw new CodedError(
+        'E_AGENT_TOO_LARGE',
+        'an agent’s script may have at most 4 MiB, and 512 KiB when compressed',
+        {
+          hint: 'add data with `kairos add`, and read it with the skill cat',
+        },
+      )
     const vault = await this.vault()
     const count = Math.ceil(packed.length / PART_BYTES)
     for (let from = 0; from < count; from += PARTS_AT_ONCE) {

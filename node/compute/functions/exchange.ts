@@ -103,7 +103,7 @@ export class Exchange {
       this.#owedBytes = writeHead(outgoing, args)
       outgoing.flushHeaders()
     } else {
-      if (!outgoing.headersSent) throw new RangeError('it has no head')
+      if (!outgoing.headersSent) throw new RangeError('it has no status and headers')
       if (this.#owedBytes !== undefined && (this.#owedBytes -= bytes.length) < 0) throw new RangeError('it is too long')
       await new Promise((resolve) => {
         this.#onClosed = resolve

@@ -64,9 +64,13 @@ export class Store {
     const packed = await promisify(deflateRaw)(JSON.stringify(content))
     const assetBytes = content.assets === undefined ? 0 : Buffer.byteLength(JSON.stringify(content.assets))
     if (packed.length > MAX_PACKED_BYTES || encodeScript(content.script).length + assetBytes > MAX_SCRIPT_BYTES)
-      throw new CodedError('E_INVALID_INPUT', 'a function with its assets may have 4 MiB, and 1 MiB when compressed', {
-        hint: 'add data with `kairos add`, and read it with the skill cat or through the gateway',
-      })
+      throw new CodedError(
+        'E_INVALID_INPUT',
+        'a function with its assets may have at most 4 MiB, and 1 MiB when compressed',
+        {
+          hint: 'add data with `kairos add`, and read it with the skill cat or through the gateway',
+        },
+      )
     const bundle = randomBytes(12).toString('hex')
     const box = await this.#tokens.seal(`function ${name}`, packed)
     const all = Array.from({ length: Math.ceil(box.length / PART_BYTES) }, (_, at) =>

@@ -171,7 +171,7 @@ export class Versions {
       name,
       all.map(({ bundle }) => bundle),
     )
-    if (published === undefined) throw new CodedError('E_FUNCTION_CHANGED', `${name} was removed meanwhile`)
+    if (published === undefined) throw new CodedError('E_FUNCTION_CHANGED', `${name} was removed while the command ran`)
     return this.rowOf(name, published)
   }
 }

@@ -101,7 +101,7 @@ function post(op: string, number: number, text: JSValueHandle, data: JSValueHand
 }
 
 function shouldStop(): boolean {
-  if (cpuMs() > turn.deadlineMs) turn.stop ??= 'the request used up its processor time, which --cpu raises'
+  if (cpuMs() > turn.deadlineMs) turn.stop ??= 'the request used up its processor time; raise the limit with --cpu'
   return turn.stop !== undefined
 }
 

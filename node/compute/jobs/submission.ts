@@ -35,10 +35,13 @@ function checkedTerms(node: NodeContext, request: Request, held: Terms['held']):
       'use fewer or shorter labels',
     )
   if (agree > operators || 2 * agree <= operators)
-    throw invalid(`${agree} of ${operators} operators is not a majority`, 'let more than half, and at most all, agree')
+    throw invalid(
+      `${agree} of ${operators} operators is not a majority`,
+      'the number that must agree has to be more than half of the operators, and at most all of them',
+    )
   if (request.random && (operators > 1 || request.rerun))
     throw invalid(
-      'two runs of a job with --random differ, so their results cannot be compared',
+      'runs of a job with --random give different results, so they cannot be compared',
       `leave out --random or ${operators > 1 ? '--operators' : '--rerun'}`,
     )
   const cells = otherCells(node).length + 1

@@ -26,7 +26,11 @@ export async function makeRoomForConsent(
     if (count() >= maxRecords) throw error
   }
   if (count() >= maxRecords)
-    throw new CodedError('E_FEATURE_FULL', `this cell takes part in ${maxRecords} plans that are not over`, {
-      hint: 'try again when the time to join some of them has passed',
-    })
+    throw new CodedError(
+      'E_FEATURE_FULL',
+      `this cell already takes part in ${maxRecords} unfinished plans, which is the limit`,
+      {
+        hint: 'try again when the deadline for joining one of them has passed',
+      },
+    )
 }

@@ -96,7 +96,7 @@ export async function readExamples(text: string, plan: Inputs, reading: Reading)
     const values = await valuesOf(row)
     if (values !== undefined) examples.push({ line: row.line, inputs: scaled(values, plan), label })
     if (examples.length * (widthOf(plan) + 32) > MAX_VALUES)
-      throw malformed(`the rows up to line ${row.line} fill the 256 MiB that a data set may take`, 'use fewer rows')
+      throw malformed(`the data set reaches its limit of 256 MiB at line ${row.line}`, 'use fewer rows')
   }
   faults.throwIfAny()
   return examples
@@ -109,5 +109,8 @@ async function embedRow(embed: Embed, plan: Inputs, line: number, text: string):
     throw new CodedError(error.code, `line ${line}: ${error.message}`, { hint: error.hint })
   })
   if (values.length === dimensions) return values
-  throw malformed(`${model} gives ${values.length} dimensions, not ${dimensions}`, 'use the model that the plan means')
+  throw malformed(
+    `${model} gives ${values.length} dimensions, not ${dimensions}`,
+    'use the embedding model that the plan was written for',
+  )
 }

@@ -142,7 +142,7 @@ export class Participant {
         hint: 'see `kairos learn status`',
       })
     if ((this.plans.all.get(id)?.expiresMs ?? 0) < this.#node.clock.latest())
-      throw new CodedError('E_PLAN_ENDED', 'the time to join the plan is over')
+      throw new CodedError('E_PLAN_ENDED', 'the deadline for joining the plan has passed')
   }
 
   async #check(joining: Joining, signal: AbortSignal) {

@@ -91,7 +91,7 @@ export class Plans {
     if (!isForUs || fromCell !== plan.proposer)
       throw new CodedError('E_FORBIDDEN', 'only the proposer may offer a plan, and only to its participants')
     if (plan.expiresMs < clock.latest() || plan.expiresMs > clock.latest() + MAX_AHEAD_MS)
-      throw invalid('the time to join the plan is over, or too far ahead')
+      throw invalid('the deadline for joining the plan has passed, or is too far ahead')
     await this.#keep(plan)
   }
 

@@ -55,7 +55,7 @@ export class Disk {
     for (const cid of await this.#list('copies')) if ((await free()) < bytes) await this.#removeCopy(cid)
     const freeBytes = await free()
     if (freeBytes >= bytes) return
-    throw new CodedError('E_QUOTA', `${what} does not fit: the quota and the disk leave ${humanSize(freeBytes)}`, {
+    throw new CodedError('E_QUOTA', `${what} does not fit: the quota and the disk leave only ${humanSize(freeBytes)}`, {
       hint: 'raise content.quota_bytes, or remove pins or models',
     })
   }

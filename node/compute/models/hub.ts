@@ -71,7 +71,7 @@ export class Hub {
     if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint))
       throw new CodedError('E_INVALID_INPUT', 'HF_ENDPOINT is not an http or https URL')
     if (token !== undefined && !/^[\x21-\x7e]+$/.test(token))
-      throw new CodedError('E_INVALID_INPUT', 'HF_TOKEN has spaces or other characters that no token has')
+      throw new CodedError('E_INVALID_INPUT', 'HF_TOKEN contains spaces or other invalid characters')
     this.#endpoint = new URL(endpoint.replace(/\/*$/, '/'))
     this.#token = token
     this.#repository = repository
@@ -191,7 +191,7 @@ export class Hub {
       url = new URL(stated.location, url)
       if (url.protocol !== 'https:' && url.protocol !== this.#endpoint.protocol) break
     }
-    throw this.#failed('redirects in a circle, or to an invalid or insecure address')
+    throw this.#failed('redirects in a loop, or to an invalid or insecure address')
   }
 
   #refusal(status: number, what: string): CodedError {

@@ -76,7 +76,7 @@ export class Importer {
     const Links: dagPb.PBLink[] = []
     for (const [Name, entries] of Map.groupBy(files, ([path]) => path.split('/', 1)[0]!)) {
       const isFile = entries.some(([path]) => path === Name)
-      if (isFile && entries.length > 1) throw corrupt(Name, 'the model has this name twice')
+      if (isFile && entries.length > 1) throw corrupt(Name, 'the model has two files of this name')
       const below = entries.map(([path, file]) => [path.slice(Name.length + 1), file] as const)
       const { cid, dagSize } = isFile ? entries[0]![1] : await this.directory(below)
       Links.push({ Name, Hash: cid, Tsize: dagSize })

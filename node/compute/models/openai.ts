@@ -45,7 +45,7 @@ export function openAiHandlers(inference: Inference): Handler[] {
         if ((dimensions ?? length) !== length)
           throw new CodedError(
             'E_MODEL_INPUT',
-            `the vectors of ${model} have ${length} dimensions, and are not shortened`,
+            `the vectors of ${model} have ${length} dimensions, and cannot be shortened`,
           )
         const data = vectors.map((vector, index) => {
           const embedding = encoding === 'base64' ? Buffer.from(vector.buffer).toString('base64') : [...vector]

@@ -173,7 +173,7 @@ export class Pool {
     if (bytes > memoryBytes)
       throw new CodedError(
         'E_MODEL_MEMORY',
-        `${name} needs ${humanSize(bytes)}, and models may take ${humanSize(memoryBytes)}`,
+        `${name} needs ${humanSize(bytes)}, but all models together may use only ${humanSize(memoryBytes)}`,
         {
           hint: 'raise models.memory_bytes, or use a smaller version from `kairos model quantize`',
         },

@@ -68,7 +68,8 @@ export class Registry {
   async add(model: NewModel & { was?: string }, signal: AbortSignal): Promise<Model & { previous: string | null }> {
     const { name, bytes, share } = model
     const { content } = this.#node
-    if (!modelName.safeParse(name).success) throw new CodedError('E_INVALID_INPUT', `${name} cannot be a model's name`)
+    if (!modelName.safeParse(name).success)
+      throw new CodedError('E_INVALID_INPUT', `${name} is not a valid name for a model`)
     const current = await this.catalog.prepare(name)
     await checkShare(this.#node, share)
     const was = model.was ?? current
@@ -101,7 +102,8 @@ async function storeFiles(importer: Importer, files: NewModel['files']): Promise
   for await (const file of files) {
     const { path, size } = file
     checkPath(path)
-    if (path === MANIFEST) throw new CodedError('E_INVALID_INPUT', `the registry writes ${MANIFEST} itself`)
+    if (path === MANIFEST)
+      throw new CodedError('E_INVALID_INPUT', `the name ${MANIFEST} is reserved for a file that the registry writes`)
     if (stored.length === MAX_FILES)
       throw new CodedError('E_INVALID_INPUT', `a model can have at most ${MAX_FILES} files`)
     // The importer reports a file that is longer than its stated size.

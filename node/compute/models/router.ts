@@ -119,7 +119,7 @@ export class Router implements Inference {
       if (found.length === 0)
         throw model === undefined
           ? noModel(name)
-          : this.#member.installed.missing(model, 'no full member that answers has it')
+          : this.#member.installed.missing(model, 'no reachable full node has it')
       for (const { peerId } of found) {
         tried.add(peerId)
         yield peerId

@@ -89,7 +89,9 @@ export class Tallies {
     if (membership.self.role !== 'full') throw new CodedError('E_NOT_IN_ROLE', 'only a full node can open a tally')
     const trustees = this.#peers.cellsNamed([membership.self.cell, ...others])
     if (trustees.length < 2)
-      throw invalid('a tally needs another operator as a trustee, or this one could read every contribution')
+      throw invalid(
+        'a tally needs another operator as a trustee, because a single operator could read every contribution',
+      )
     return this.#lock.run(`own ${name}`, signal, async () => {
       if (await this.#find(membership.self.cell, name, signal).catch(() => undefined))
         throw invalid(`this cell already has a tally called ${name}`, 'choose another name')

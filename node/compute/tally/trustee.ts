@@ -243,7 +243,7 @@ export class Trustee implements Steps {
     const cell = this.#operatorOf(signer)
     const contributor = { signer, isDirect, ...(cell !== undefined && { cell }) }
     if (!isDirect && !isSame(from, held.opener))
-      throw new CodedError('E_FORBIDDEN', 'the contribution is another node’s')
+      throw new CodedError('E_FORBIDDEN', 'the contribution belongs to another node')
     if (held.shares === null || [a, b].some(({ length }) => length !== held.draft.counters.length))
       throw new CodedError('E_TALLY_INVALID', 'the contribution does not fit the tally')
     requireSigned('contribution', contribution, [id, a, b])
@@ -259,7 +259,7 @@ export class Trustee implements Steps {
     } else {
       if (held.isClosing || held.secret === null) throw refused('the tally is closed')
       if (held.contributors.length >= MAX_CONTRIBUTIONS)
-        throw refused(`the tally has its ${MAX_CONTRIBUTIONS} contributions`)
+        throw refused(`the tally has reached its limit of ${MAX_CONTRIBUTIONS} contributions`)
       await checkCiphertexts(contribution, { id, signer }, slices)
       const changes = {
         contributors: [...held.contributors, contributor],
@@ -274,7 +274,7 @@ export class Trustee implements Steps {
   async #decrypt(held: StoredTally, { id, sum }: Asked<'decrypt'>, slices: Slices): Promise<Decryption> {
     this.#requireSafeSum(held)
     if (!isSame(sum, digestOf(held.sum)))
-      throw new CodedError('E_TALLY_INVALID', 'the trustee holds other contributions')
+      throw new CodedError('E_TALLY_INVALID', 'the trustee holds a different set of contributions')
     const decryption =
       held.decryption ?? (await decryptPart(held.secret!, held.sum!, { id, signer: this.#own }, slices))
     await this.#save({ ...held, decryption, secret: null })

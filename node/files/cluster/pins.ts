@@ -99,7 +99,7 @@ async function add(node: NodeContext, call: Call<ParamsOf<typeof endpoint.add>>)
   const { params } = call
   refuseOptions(params, ['mode'])
   if (params.mode === 'direct' || params['pin-update'] !== '' || params['only-hash'] === 'true')
-    throw new CodedError('E_PARAMETER', 'an upload takes none of mode=direct, pin-update and only-hash', {
+    throw new CodedError('E_PARAMETER', 'an upload does not support mode=direct, pin-update or only-hash', {
       hint: 'add the content with no-pin=true, and then pin it with POST /pins/CID',
     })
   const isV0 = params['cid-version'] === 0 && params.format !== 'car'

@@ -24,7 +24,7 @@ export type HandedFile = z.infer<typeof handedFile>
  */
 export async function* readHandedFile(call: Pick<Call, 'caller' | 'outgoing' | 'upload'>): AsyncGenerator<Uint8Array> {
   if (!isOwnerOnSocket(call))
-    throw new CodedError('E_BY_PATH_DENIED', 'only the owner can hand over a path, and only on the Unix socket', {
+    throw new CodedError('E_BY_PATH_DENIED', 'only the owner can add a file by its path, and only on the Unix socket', {
       hint: 'send the bytes of the file instead',
     })
   const handed = await parseBody(call.upload())
@@ -71,7 +71,8 @@ async function openSame(handed: HandedFile): Promise<FileHandle> {
 }
 
 function checkSame({ path, device, inode }: HandedFile, found: BigIntStats): void {
-  if (found.dev !== BigInt(device) || found.ino !== BigInt(inode)) throw unseen(`the node sees another file at ${path}`)
+  if (found.dev !== BigInt(device) || found.ino !== BigInt(inode))
+    throw unseen(`the node sees a different file at ${path}`)
   if (!found.isFile()) throw new CodedError('E_PATH_KIND', `${path} is not a regular file`)
 }
 

@@ -14,7 +14,7 @@ export function inOurCodes(signal: AbortSignal, error: unknown): unknown {
   if (error instanceof CodedError || !signal.aborted) return error
   const isTimeout = signal.reason instanceof Error && signal.reason.name === 'TimeoutError'
   if (!isTimeout) return new CodedError('E_ABORTED', 'cancelled', { cause: error })
-  return new CodedError('E_TIMEOUT', 'the content did not come in the time given', {
+  return new CodedError('E_TIMEOUT', 'the content did not arrive before the timeout', {
     hint: 'allow more time with --timeout, or check with `kairos peers` which peers are connected',
     cause: error,
   })

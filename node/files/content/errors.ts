@@ -5,7 +5,7 @@ export const ERRORS: ErrorTable = {
   E_CID_INVALID: invalid('The text is not a CID.'),
   E_PATH_NOT_FOUND: refused('A directory has no entry of this name.', 404),
   E_PATH_UNSAFE: invalid('A name would escape its directory.'),
-  E_BY_PATH_DENIED: denied('Only the owner can hand over a path, and only on the Unix socket.'),
+  E_BY_PATH_DENIED: denied('Only the owner can add a file by its path, and only on the Unix socket.'),
   E_BY_PATH_UNSEEN: refused('The node cannot read the path, or sees another file there.', 404),
   E_BY_PATH_CHANGED: refused('The file changed while the node read it.', 409),
   E_FILE_CHANGED: invalid('A file changed while it was added.'),

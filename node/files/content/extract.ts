@@ -57,7 +57,7 @@ async function unpack(
       throw new CodedError('E_TAR', `the entry ${path} is not under ${root}`)
     const below = path.slice(root.length)
     if (sep === '\\' && below.includes(sep))
-      throw new CodedError('E_PATH_UNSAFE', `${path} has a backslash, which no name can have on this system`)
+      throw new CodedError('E_PATH_UNSAFE', `${path} contains a backslash, which this system does not allow in names`)
     // A link below another link would be made wherever that one leads.
     if (below !== '' && !made.has(below.slice(0, below.lastIndexOf('/'))))
       throw new CodedError('E_TAR', `the entry ${path} is not in a directory of the archive`)

@@ -41,7 +41,7 @@ export async function* importCar(
       const stored = pipelined(archive.blocks(), limits, async ({ cid, bytes }) => {
         signal.throwIfAborted()
         if (!(await matches(cid, bytes)))
-          throw new CodedError('E_BLOCKS_WRONG', `the archive has other bytes for ${cid} than its hash says`)
+          throw new CodedError('E_BLOCKS_WRONG', `the archive’s block ${cid} does not match its hash`)
         await watch?.beforeStore(cid, bytes)
         await store.put(cid, bytes)
         if (isSelfContained === true) own.add(keyOf(cid.multihash.bytes))

@@ -56,7 +56,8 @@ function clamp(position: number, data: Uint8Array): number {
 }
 
 function isDirectory(cid: CID, span: Span): CodedError {
-  if (span.size !== undefined) return new CodedError('E_CONTENT_MALFORMED', `a file holds the directory ${cid}`)
+  if (span.size !== undefined)
+    return new CodedError('E_CONTENT_MALFORMED', `a file links to the directory ${cid} as one of its parts`)
   return new CodedError('E_IS_DIRECTORY', `${cid} is a directory`, {
     hint: 'list it with `kairos ls`, fetch it with `kairos get`, or name a file in it: CID/path',
   })
@@ -71,6 +72,6 @@ function isLink(cid: CID, target: string): CodedError {
 function malformed(cid: CID, stated: number, found: number): CodedError {
   return new CodedError(
     'E_CONTENT_MALFORMED',
-    `part ${cid} of the file has ${found} bytes, its parent states ${stated}`,
+    `part ${cid} of the file has ${found} bytes, but its parent states ${stated}`,
   )
 }

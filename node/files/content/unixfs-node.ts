@@ -111,7 +111,8 @@ function decodeDagPb(cid: CID, bytes: Uint8Array): { node: dagPb.PBNode; unixfs:
 }
 
 function fileNode(cid: CID, node: dagPb.PBNode, unixfs: UnixFS): Shape {
-  if (node.Links.length !== unixfs.blockSizes.length) throw notUnixFs(cid, 'it has not one size for each link')
+  if (node.Links.length !== unixfs.blockSizes.length)
+    throw notUnixFs(cid, 'its number of block sizes differs from its number of links')
   const data = unixfs.data ?? new Uint8Array()
   let size = data.byteLength
   const links = node.Links.map((link, index) => {
@@ -133,7 +134,7 @@ function directoryLinks({ Links }: dagPb.PBNode, block: Uint8Array): DirectoryLi
 /** Names in a table of `fanout` places begin with the place in hex: 2 digits for 256. */
 function tableOf(cid: CID, unixfs: UnixFS): { fanout: number; prefixLength: number } {
   const fanout = Number(unixfs.fanout ?? 0n)
-  if (fanout < 2 || fanout > 1024) throw notUnixFs(cid, `a table of ${fanout} places`)
+  if (fanout < 2 || fanout > 1024) throw notUnixFs(cid, `its hash table has an unsupported fanout of ${fanout}`)
   return { fanout, prefixLength: (fanout - 1).toString(16).length }
 }
 

@@ -83,7 +83,7 @@ export async function checkWhole(root: CID, held: HeldBlocks, signal: AbortSigna
       followed += links
       if (depth > limits.depth || followed > limits.links) {
         const limit = `${limits.depth} links deep, with ${limits.links} links in all`
-        throw new CodedError('E_DAG_TOO_LARGE', `no node could pin ${root}, because one pin is at most ${limit}`, {
+        throw new CodedError('E_DAG_TOO_LARGE', `no node can pin ${root}, because a pin can be at most ${limit}`, {
           hint: 'its blocks are stored, and nothing is pinned: pin its parts separately',
         })
       }
@@ -94,7 +94,7 @@ export async function checkWhole(root: CID, held: HeldBlocks, signal: AbortSigna
   } catch (error) {
     throw withHint(
       error,
-      'its blocks are stored, but may not be all; `kairos pin add CID --mode direct` keeps one block',
+      'its blocks are stored, but some may be missing; `kairos pin add CID --mode direct` pins a single block',
     )
   }
   if (first === undefined) return

@@ -28,7 +28,7 @@ interface Block {
 export function selectionOf({ query }: Request, { params }: Asked): Selection {
   const oneOf = (name: string, given: string | undefined, allowed: readonly string[]): string => {
     if (given === undefined || allowed.includes(given)) return given ?? allowed[0]!
-    throw new HttpError(400, `${name} is one of ${allowed.join(', ')}`)
+    throw new HttpError(400, `${name} must be one of ${allowed.join(', ')}`)
   }
   const option = (name: string, ...allowed: string[]) => oneOf(name, query.get(`car-${name}`) ?? params[name], allowed)
   option('version', '1')

@@ -38,7 +38,7 @@ export const section = z
   })
   .refine(({ serve, https }) => serve === 'public' || !https, {
     path: ['serve'],
-    error: '`all` serves private content without a token, so it does not go with gateway.https',
+    error: '`all` serves private content without a token, so it cannot be combined with gateway.https',
   })
   .prefault({})
   .describe('The IPFS gateway.')

@@ -32,7 +32,8 @@ export function formatOf(request: Request): Asked {
     .sort((one, other) => Number(other.params['q'] ?? 1) - Number(one.params['q'] ?? 1))
   const format = request.query.get('format') ?? ''
   if (format === '') return accepted[0] ?? { params: {} }
-  if (!Object.hasOwn(FORMATS, format)) throw new HttpError(400, `format is one of ${Object.keys(FORMATS).join(', ')}`)
+  if (!Object.hasOwn(FORMATS, format))
+    throw new HttpError(400, `format must be one of ${Object.keys(FORMATS).join(', ')}`)
   return accepted.find((one) => one.format === format) ?? { format: format as Format, params: {} }
 }
 

@@ -21,7 +21,7 @@ const DAY_MS = 24 * HOUR_MS
 
 function adviseMerge(subject: string): Advice {
   const id = subject.slice('folder:'.length).slice(0, 12)
-  return suggest`An owner of the folder must merge the host’s version. Start its device, and join the folder there if it has not. If the refusal lasts, ${command('folder status', [id], { on: 'nodes' })} there names the way out. If no owner is left, remove the lost ones with \`kairos member rm\`, and follow the finding “folder owners”.`
+  return suggest`An owner of the folder must merge the host’s version. Start the owner’s device, and join the folder there if necessary. If the host still refuses, ${command('folder status', [id], { on: 'nodes' })} there says what to do. If no owner is left, remove the lost ones with \`kairos member rm\`, and follow the finding “folder owners”.`
 }
 
 export interface HostProblem {
@@ -50,7 +50,7 @@ function troubleOfLeft({ subject, host }: CopyRow): HostProblem {
   const chosen = { if: 'chosen' } as const
   const remedy = isFolder(subject)
     ? suggest`Name the hosts that remain with ${command('folder hosts', [subject.slice('folder:'.length).slice(0, 12), '--with', 'CELLS'], { on: 'nodes', ...chosen })} on a device that owns the folder; --with "" names none.`
-    : suggest`Give it up with ${command('pin add', [subject, '--without', host], chosen)}, and add --with CELL for a copy elsewhere.`
+    : suggest`Stop using that host with ${command('pin add', [subject, '--without', host], chosen)}, and add --with CELL for a copy elsewhere.`
   return { host, isBad: false, message: `${host} has left the mesh, so the copy of ${subject} there is lost`, remedy }
 }
 
@@ -123,7 +123,7 @@ export function shortageOf(tree: Tree, freeBytes: number): string | undefined {
     .entries(tree)
     .reduce((sum, [, one]) => sum + (one.endsAt === null ? Math.max(0, one.spaceBytes - one.usedBytes) : 0), 0)
   if (promised <= freeBytes) return undefined
-  return `${humanSize(promised)} more is allowed, but this node has room for ${humanSize(freeBytes)}`
+  return `tenants may use ${humanSize(promised)} more, but this node has room for only ${humanSize(freeBytes)}`
 }
 
 /** Such a copy may be the last one, so only the owner ends it. */

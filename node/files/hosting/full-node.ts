@@ -124,7 +124,7 @@ function handlersOf({ node, state, tenants }: Parts): Handler[] {
     serve(allowTenant, async ({ params: { cell, spaceBytes, retainSeconds, share } }) => {
       if (cell === EVERY_OPERATOR) {
         if ((retainSeconds ?? share) === undefined) return offer(spaceBytes)
-        throw new CodedError('E_PARAMETER', '--retain and --share go with the name of one cell')
+        throw new CodedError('E_PARAMETER', '--retain and --share need the name of one cell')
       }
       const audience = share && parseAudience(node.membership, share)
       await requireSharing(state, audience ?? PRIVATE)

@@ -179,7 +179,7 @@ export class PinCopies {
       })
     const others = wantedCopies(this.#state.tree, cid).filter((copy) => copy.host !== host)
     if (others.toArray().length >= MAX_HOSTS_OF_PIN)
-      throw new CodedError('E_FEATURE_FULL', `${cid} has ${MAX_HOSTS_OF_PIN} hosts already`)
+      throw new CodedError('E_FEATURE_FULL', `${cid} already has ${MAX_HOSTS_OF_PIN} hosts, which is the limit`)
     await askHost(this.#node, host, showAllowance, {}, signal).catch((error: unknown) => {
       if (!/^E_(PEER_UNREACHABLE|MEMBER_OUTDATED)$/.test(codeOf(error)) || hasLeftMesh(this.#node, host)) throw error
     })
@@ -188,7 +188,7 @@ export class PinCopies {
     const report = await this.#look(host, cid, signal)
     if (report?.state === 'full')
       throw new CodedError('E_HOST_FULL', `${cid} is pinned in this cell only: ${report.message}`, {
-        hint: `the copy is made when ${host} allows more space; \`kairos pin add ${cid} --without ${host}\` gives it up`,
+        hint: `the copy is made when ${host} allows more space; \`kairos pin add ${cid} --without ${host}\` cancels the copy`,
       })
   }
 }

@@ -16,7 +16,7 @@ const TIMEOUT_MS = 3000
 export function answerOutside({ membership, content }: NodeContext, origins: Origins): QueryAnswer {
   return async function* ({ cid, start, root, block }, { peer }) {
     if (peer !== undefined && membership.member(peer)?.role !== 'full')
-      throw new CodedError('E_PINS_STRANGER', 'this node answers that only to full nodes')
+      throw new CodedError('E_PINS_STRANGER', 'this node answers that request only for full nodes')
     if (typeof cid === 'string') yield { cid, isFromOutside: await origins.isForeign(startOf(parseCid(cid))) }
     if (typeof cid === 'string' || typeof start !== 'string') return
     const isAsked = typeof root === 'string' && typeof block === 'string'

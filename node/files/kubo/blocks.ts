@@ -119,7 +119,7 @@ function orMalformed<T>(convert: () => T): T {
   try {
     return convert()
   } catch (cause) {
-    throw new CodedError('E_CONTENT_MALFORMED', `the data does not suit its codec: ${messageOf(cause)}`, { cause })
+    throw new CodedError('E_CONTENT_MALFORMED', `the data is not valid for its codec: ${messageOf(cause)}`, { cause })
   }
 }
 

@@ -89,7 +89,7 @@ interface RefOptions {
 function refOptions(params: ParamsOf<typeof route.refs>): RefOptions {
   const [hasEdges, isRecursive, limit] = [params.edges || params.e, params.recursive || params.r, params['max-depth']]
   if (hasEdges && params.format !== '<dst>')
-    throw new CodedError('E_PARAMETER', 'the options edges and format exclude each other', { hint: 'leave one out' })
+    throw new CodedError('E_PARAMETER', 'the options edges and format cannot be combined', { hint: 'leave one out' })
   return {
     format: hasEdges ? '<src> -> <dst>' : params.format,
     isUnique: params.unique || params.u,

@@ -55,7 +55,9 @@ const SHORT_NAMES: Readonly<Record<string, Readonly<Record<string, string>>>> = 
 export function refuseSpellings(command: string, params: Record<string, unknown>): void {
   for (const [short, name] of Object.entries(SHORT_NAMES[command] ?? {}))
     if (params[short] !== undefined && !(short === 'r' && params[short] === 'true'))
-      throw new CodedError('E_PARAMETER', `Kairos does not take the short name ${short}`, { hint: `write ${name}` })
+      throw new CodedError('E_PARAMETER', `Kairos does not support the short option ${short}`, {
+        hint: `write ${name}`,
+      })
   const isBare = (name: string): boolean => params[name] === '' && UNSUPPORTED[name] === 'false' && name !== 'to-files'
   refuseOptions(
     Object.fromEntries(Object.entries(params).map(([name, value]) => [name, isBare(name) ? 'true' : value])),

@@ -50,7 +50,10 @@ export class AttestedStates {
     if (this.isCurrent(name, proved)) return
     const later = agreedNames.get(this.#cell.tree, name)?.findLast(([, , time]) => time > (proved?.[0][2] ?? 0))
     if (later === undefined || now - later[2] > ATTESTING_MS)
-      throw new CodedError('E_NAME_UNPROVEN', `${name} has changed, and no epoch that is known here attests the change`)
+      throw new CodedError(
+        'E_NAME_UNPROVEN',
+        `${name} has changed, and this node knows no epoch that attests the change yet`,
+      )
   }
 
   /**

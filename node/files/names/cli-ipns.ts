@@ -99,16 +99,22 @@ const RECORD_FILE = {
 const KEY_FILE = { what: 'ed25519 key', maxBytes: 128, from: '`kairos name key` or `ipfs key export`' }
 
 async function base64Of(file: string, { what, maxBytes, from }: Kind, signal: AbortSignal): Promise<string> {
-  const hint = `name what ${from} wrote`
+  const hint = `give a file that ${from} wrote`
   const bytes = await readBounded(file, hint, signal)
   if (bytes.length <= maxBytes) return Buffer.from(bytes).toString('base64')
-  throw new CodedError('E_INVALID_INPUT', `${file} is no ${what}: it is longer than ${maxBytes} bytes`, { hint })
+  throw new CodedError('E_INVALID_INPUT', `${file} is not a valid ${what}: it is longer than ${maxBytes} bytes`, {
+    hint,
+  })
 }
 
 /** `ipfs name publish` takes a CID, and publishes it under the key of the node. */
 function ownName(text: string): string {
   if (contentPath(text) === undefined) return plainName(text)
-  throw new CodedError('E_USAGE', 'a name is published, not a CID: it moves on when the name does', {
-    hint: `kairos name set site ${text}, then kairos name publish site`,
-  })
+  throw new CodedError(
+    'E_USAGE',
+    'only a name can be published, not a CID, because the IPNS address follows the name',
+    {
+      hint: `run \`kairos name set site ${text}\`, then \`kairos name publish site\``,
+    },
+  )
 }

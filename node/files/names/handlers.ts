@@ -162,7 +162,7 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
 function parseKeepers(membership: NodeContext['membership'], words: readonly string[]): Audience {
   if (!words.includes(MESH[0]!)) return parseAudience(membership, words)
   throw new CodedError('E_INVALID_INPUT', '--with takes the names of cells, so nothing was shared', {
-    hint: 'name those that are to keep a copy; --share mesh lets all of them read it',
+    hint: 'name the cells that should keep a copy; to let all cells read the content, use --share mesh',
   })
 }
 

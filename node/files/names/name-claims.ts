@@ -180,7 +180,7 @@ export class NameClaims {
 }
 
 function refuseUnpinned(name: string, error: unknown): never {
-  throw new CodedError(codeOf(error), `${name} is changed, but its pin is not: ${messageOf(error)}`, {
+  throw new CodedError(codeOf(error), `${name} was changed, but its pin was not updated: ${messageOf(error)}`, {
     hint: 'this node keeps trying to change the pin',
   })
 }

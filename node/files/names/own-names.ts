@@ -38,9 +38,13 @@ export class OwnNames {
   /** @throws {CodedError} E_INVALID_INPUT where `@alpha/site` could mean two things */
   checkNew(name: string): void {
     if (!this.#isCell(name)) return
-    throw new CodedError('E_INVALID_INPUT', `${name} is a cell of the mesh: @${name}/… stands for what its names do`, {
-      hint: 'choose another name',
-    })
+    throw new CodedError(
+      'E_INVALID_INPUT',
+      `${name} is the name of a cell, so @${name}/… is reserved for that cell’s names`,
+      {
+        hint: 'choose another name',
+      },
+    )
   }
 
   /** As it was applied here: no other node is asked. */

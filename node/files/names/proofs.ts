@@ -94,7 +94,7 @@ export class NameProofs {
   /** @returns undefined where the cell shows this node no such name @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN */
   async find(cell: string, name: string, signal: AbortSignal): Promise<Versions | undefined> {
     const root = this.#operator(cell).attested?.root
-    if (root === undefined) throw unproven(cell, 'it has not said anything of itself yet')
+    if (root === undefined) throw unproven(cell, 'it has not attested any state yet')
     const known = this.#proved.get(`${cell}/${name}`)
     const current = !acceptsStale(signal)
     if (known !== undefined && equalBytes(known.root, root) && known.ageMs() <= CURRENT_MS) return known.versions
@@ -154,7 +154,7 @@ export class NameProofs {
     const found = operators.find((one) => one.cell === cell)
     if (found !== undefined) return found
     throw new CodedError('E_CELL_UNKNOWN', `the mesh has no cell ${cell}`, {
-      hint: `there are ${operators.map((one) => one.cell).join(', ')}`,
+      hint: `the cells are ${operators.map((one) => one.cell).join(', ')}`,
     })
   }
 

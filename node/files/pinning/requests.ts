@@ -108,7 +108,8 @@ export async function changeRequests(cell: CellState, self: string, { caller, ad
 function claim(edit: ClaimEdit, holder: string, cid: string, allocations: readonly string[]): void {
   const before = edit.get(cid)
   const pin = withClaim(before, `token:${holder}`, before === undefined ? { allocations: [...allocations] } : {})
-  if (pin.claims.length > MAX_CLAIMS) throw new CodedError('E_FEATURE_FULL', `${cid} has ${MAX_CLAIMS} claims already`)
+  if (pin.claims.length > MAX_CLAIMS)
+    throw new CodedError('E_FEATURE_FULL', `${cid} already has ${MAX_CLAIMS} claims, which is the limit`)
   edit.put(cid, pin)
 }
 

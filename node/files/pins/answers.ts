@@ -19,9 +19,13 @@ export function answerPins(node: Pick<NodeContext, 'pins' | 'membership' | 'cell
     const grants = cid && cellState ? grantsOn(cellState.tree, pinOf(cellState.tree, cid)) : []
     const audience = grants.flatMap((grant) => grant.audience)
     if (!mayRead(membership.self, membership.member(peer), audience))
-      throw new CodedError('E_PINS_STRANGER', 'the node tells another cell only about a pin that is shared with it', {
-        hint: 'give the CID, and ask the operator of that cell to share it',
-      })
+      throw new CodedError(
+        'E_PINS_STRANGER',
+        'the node answers another cell only about pins that are shared with that cell',
+        {
+          hint: 'give the CID, and ask the operator of that cell to share it',
+        },
+      )
     // The name of the pin and the reason of a failure may belong to a private claim.
     const { copies, pinned, replicationMin, replicationMax } = await pinsOf(node).status(cid!, { local: true }, signal)
     const shown = copies.map((copy) => ({ ...copy, reason: null }))

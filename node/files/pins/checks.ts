@@ -46,7 +46,7 @@ function adviseOnLoss(tree: Tree | undefined, cid: string): Advice {
   const claimants = pin ? storedClaims(tree, pin).map(({ by, expires }) => ({ ...claimantOf(by), expires })) : []
   const record = claimants.find(({ kind }) => kind === 'readings')?.id
   if (record !== undefined)
-    return suggest`${remove}; ${command('signal forget', record.split('/'), IF_LOST)} deletes all kept readings of that signal and site, also the whole ones`
+    return suggest`${remove}; ${command('signal forget', record.split('/'), IF_LOST)} deletes all kept readings of that signal and site, including the intact ones`
   // The claims of a removed folder expire, and are not renewed.
   const id = claimants.find(({ kind, expires }) => kind === 'folder' && !expires)?.id?.slice(0, 12)
   if (id === undefined) return remove
@@ -69,7 +69,7 @@ function queue({ underWay: { count, idleMs = 0 } }: PinHealth): Finding {
   return bad(
     'pin queue',
     `${counted(count)} under way, and nothing has moved for ${Math.round(idleMs / 60_000)} minutes`,
-    'kairos pin status --local --filter pinning,pin_queued tells what each waits for; start a node that has the content',
+    '`kairos pin status --local --filter pinning,pin_queued` shows what each pin waits for; start a node that has the content',
   )
 }
 
@@ -101,7 +101,7 @@ function checkCopies(census: Census | undefined, tree: Tree | undefined): Findin
   if (gap === 'seeking')
     return warning(
       'pin copies',
-      `${message}, and nobody sends it to ${names}`,
+      `${message}, and no node is sending it to ${names}`,
       suggest`${command('pin status', [cid])} says why`,
     )
   const plan = suggest`${command('pin plan')} shows what repair will do`

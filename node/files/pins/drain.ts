@@ -57,7 +57,7 @@ export async function* drainAndLeave(init: DrainInit, drain: Drain, signal: Abor
     if (!wasDraining) await cell.submit({ type: 'member-drain', peerId: mesh.self, on: true })
     await refuseShort(init)
     const allocated = pinsHeldBy(cell.tree, mesh.self)
-    if (allocated > 0 && !(await drain.isRepairing())) throw stalled(allocated, 'repair is off at the leader')
+    if (allocated > 0 && !(await drain.isRepairing())) throw stalled(allocated, 'repair is turned off on the leader')
     yield* untilNone(init, drain.stallMs, signal)
     await drain.leave()
     hasLeft = true
@@ -133,7 +133,7 @@ async function refuseShort({ cell, mesh, pinsetIndex }: DrainInit): Promise<void
   const isThere = (peerId: string): boolean => peerId === mesh.self || mesh.isConnected(peerId)
   const { count, first } = await findShort(tree, held(tree, mesh.self, pinsetIndex), isThere)
   if (first === undefined) return
-  const example = `${first.name || first.cid} wants ${first.wants} copies, and the other members can hold ${first.has}`
+  const example = `${first.name || first.cid} wants ${first.wants} copies, but the other members can hold only ${first.has}`
   throw new CodedError('E_DRAIN_SHORT', `no other place for ${copies(count)} of this node: ${example}`, {
     hint:
       'start the members that are away or add one (kairos invite --role full), ask for fewer copies ' +
@@ -154,9 +154,7 @@ async function* held(
 
 function stalled(left: number, why: string): CodedError {
   return new CodedError('E_DRAIN_STALLED', `${copies(left)} of this node did not move elsewhere: ${why}`, {
-    hint:
-      'kairos pin plan tells what repair would move, kairos pin status what is slow, pins.repair must be true at the ' +
-      'leader; --drain-timeout waits longer, and kairos leave --no-drain leaves without moving them',
+    hint: '`kairos pin plan` shows what repair would move, and `kairos pin status` shows what is slow. Check that pins.repair is true on the leader. To wait longer, use --drain-timeout; to leave without moving the copies, run `kairos leave --no-drain`',
   })
 }
 

@@ -112,7 +112,7 @@ async function remove(
     .catch((error: unknown) => {
       if (deferred !== undefined && codeOf(error) === 'E_PIN_UNKNOWN') return deferred
       if (deferred === undefined || !isCellAway(error)) throw error
-      const message = `this node keeps ${deferred.cid} no longer, but its cell may have a pin of it: ${messageOf(error)}`
+      const message = `this node no longer keeps ${deferred.cid}, but its cell may still have a pin of it: ${messageOf(error)}`
       throw new CodedError(codeOf(error), message, { hint: 'run the command again when the cell is back' })
     })
 }
@@ -122,7 +122,7 @@ type AddCall = Call<ParamsOf<typeof routes.addPin>>
 async function add(node: NodeContext, call: AddCall) {
   const { with: hosts = [], without = [], share, confirmShare: confirm = false, ...params } = call.params
   const { caller, signal } = call
-  if (confirm && share === undefined) throw new CodedError('E_PARAMETER', '--confirm-share goes with --share')
+  if (confirm && share === undefined) throw new CodedError('E_PARAMETER', '--confirm-share needs --share')
   if (hosts.length + without.length === 0 && share === undefined) return addHere(node, { caller, signal, params })
   if (params.local === true)
     throw new CodedError('E_PARAMETER', 'only the pins of a cell can be shared or have hosts: leave out --local')

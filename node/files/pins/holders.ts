@@ -183,6 +183,8 @@ export async function* localStatuses(
 function bareCid(given: unknown): string {
   const { root, segments } = parsePath(String(given))
   if (segments.length > 0)
-    throw new CodedError('E_CID_INVALID', 'a path is not resolved for others', { hint: 'ask for the CID itself' })
+    throw new CodedError('E_CID_INVALID', 'a node does not resolve paths for other nodes', {
+      hint: 'ask for the CID itself',
+    })
   return root.toString()
 }

@@ -34,13 +34,13 @@ export async function contentMeant(client: Client, text: string): Promise<string
   const pinned = await pinMeant(client, text).catch((error: unknown) => {
     const hint = WITHOUT_LIST[codeOf(error)]
     if (hint === undefined) throw error
-    throw noCid(text, `this node cannot know whether a pin is called so: ${(error as Error).message}`, hint, error)
+    throw noCid(text, `this node cannot know whether a pin has that name: ${(error as Error).message}`, hint, error)
   })
   if (pinned !== undefined) return pinned
   if ((await askRole(client)) === 'witness')
-    throw noCid(text, 'a witness cannot know whether a pin of its cell is called so', WITHOUT_LIST['E_NOT_IN_ROLE']!)
+    throw noCid(text, 'a witness cannot know whether a pin of its cell has that name', WITHOUT_LIST['E_NOT_IN_ROLE']!)
   const hint = 'give CID, CID/path, @NAME or the name of a pin; `kairos pin ls` and `kairos name ls` list them'
-  throw noCid(text, 'no pin is called so', hint)
+  throw noCid(text, 'no pin has that name', hint)
 }
 
 /** Like `contentMeant`, for verbs that only read. Without a quorum, it goes by the pins that this node knows, and says so. */

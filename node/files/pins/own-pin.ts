@@ -43,8 +43,8 @@ export function ownPinOf(cid: string, pin: ClaimedPin, now: number): OwnPin {
 export function refuseCopies({ replicationMin, replicationMax, allocations }: PinOptions): void {
   const copies = [replicationMin, replicationMax].filter((count) => count !== undefined && count !== 1)
   if (copies.length === 0 && allocations === undefined) return
-  throw new CodedError('E_NOT_IN_ROLE', 'this node is in no cell: it keeps one copy, its own', {
-    hint: 'ask a full node for more: kairos --path DIR, or --api URL',
+  throw new CodedError('E_NOT_IN_ROLE', 'this node is in no cell, so it can keep only its own copy', {
+    hint: 'for more copies, ask a full node: kairos --path DIR, or --api URL',
   })
 }
 

@@ -248,7 +248,7 @@ function matcher(filter: PinFilter, holder: string | undefined): (pin: AgreedPin
 }
 
 function notLocal(): CodedError {
-  return new CodedError('E_NOT_IN_ROLE', 'a full node keeps what its cell has agreed on, and nothing else', {
+  return new CodedError('E_NOT_IN_ROLE', 'a full node keeps only the pins that its cell has agreed on', {
     hint: 'to store it here, add this node’s name to --allocations',
   })
 }

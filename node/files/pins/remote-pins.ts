@@ -209,9 +209,13 @@ function short(page: PinPage): PinPage {
 }
 
 function noHost(cell: string): CodedError {
-  return new CodedError('E_PEER_UNREACHABLE', `no full node of cell ${cell} is connected: a light node asks one`, {
-    hint: '`kairos peers` shows which peers are connected; to pin on this node only, use --local',
-  })
+  return new CodedError(
+    'E_PEER_UNREACHABLE',
+    `no full node of cell ${cell} is connected, and a light node needs one for this`,
+    {
+      hint: '`kairos peers` shows which peers are connected; to pin on this node only, use --local',
+    },
+  )
 }
 
 /** Drops undefined values, which dag-cbor cannot encode. */

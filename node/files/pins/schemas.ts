@@ -155,7 +155,7 @@ export const pinClaim = z
   .refine(...replicationOrder)
   .refine(({ kind, id }) => ['name', 'token', 'host', 'folder', 'readings'].includes(kind) === (id !== undefined), {
     path: ['id'],
-    error: 'the claims of names, tokens, tenants, folders and readings have an id, and no others',
+    error: 'only the claims of names, tokens, tenants, folders and readings have an id, and they must have one',
   })
   .meta({ id: 'PinClaim' })
 /** Who wants content kept, until when, and in how many copies. */

@@ -216,7 +216,10 @@ export class Observer {
 }
 
 const LOST: PinCopy['reason'] = { code: 'storage', message: 'this node is to hold it and does not' }
-const UNPROVEN: PinCopy['reason'] = { code: 'proof_failed', message: 'it says that it has it and could not prove it' }
+const UNPROVEN: PinCopy['reason'] = {
+  code: 'proof_failed',
+  message: 'it reports that it has the content, but failed the audit',
+}
 
 function unseen(message: string, now: number): ObservedCopy {
   const reason = { code: 'unreachable' as const, message }

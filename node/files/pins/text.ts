@@ -240,7 +240,7 @@ export function planText(
     moves.length === 0 ? 'nothing is to be moved\n' : narrowTable(MOVE_HEADER, rows, width, { ids: ['CID'] }),
     more === 0 ? '' : `and ${more} more\n`,
     ...short.flatMap(({ cid, name, wants, has }) =>
-      lines(`short: ${cid} ${name} has ${has} of ${wants} copies, and nobody can take another`, width),
+      lines(`short: ${cid} ${name} has ${has} of ${wants} copies, and no member can take another`, width),
     ),
     ...lacking.flatMap(({ cid, name, wants, has }) =>
       lines(`short: ${cid} ${name} has ${has} of ${wants} copies for now`, width),

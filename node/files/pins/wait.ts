@@ -95,9 +95,9 @@ function refuseTooMany({ cid, pinned, copies }: PinStatusDocument, wanted: numbe
   if (wanted <= most) return
   throw new CodedError(
     'E_PARAMETER',
-    `${cid}: ${wanted} copies are waited for, and there are to be ${most} that count`,
+    `${cid}: cannot wait for ${wanted} copies, because at most ${most} will be counted`,
     {
-      hint: 'the pin is agreed on: wait for fewer, or ask for more copies with --rmin and --rmax',
+      hint: 'the pin was added; wait for fewer copies, or ask for more copies with --rmin and --rmax',
     },
   )
 }

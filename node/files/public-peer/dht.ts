@@ -155,7 +155,7 @@ export class DhtClient {
     let answers = 0
     for await (const event of this.#dht.put(key, record, { signal }))
       if (event.name === 'PEER_RESPONSE' && event.messageName === 'PUT_VALUE') answers++
-    if (answers === 0) throw new Error('no peer of the DHT has taken the record')
+    if (answers === 0) throw new Error('no peer of the DHT accepted the record')
     return answers
   }
 }

@@ -187,7 +187,7 @@ export class Provider {
     if (failed.length > 0)
       this.#noteFailure(
         failed.map(([entry]) => entry),
-        'too few peers of the DHT have taken the record',
+        'too few peers of the DHT accepted the record',
       )
   }
 

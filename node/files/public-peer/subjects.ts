@@ -35,7 +35,7 @@ async function putRecord({ published, names, dht, now }: Sources, address: strin
   const record = await names.record(address, signal, { isFresh: true })
   if (record === undefined || record.sequence < least) throw new Error('the mesh has no current record of the name')
   if (!record.value.startsWith('/ipfs/') || !published.index().has(parsePath(record.value).root))
-    throw new Error('the record of the name does not begin at public content')
+    throw new Error('the record of the name does not point to public content')
   const peers = await dht.put(recordKey(keyIn(address)), record.bytes, signal)
   return { peers, renewInMs: Math.max(MIN_RENEW_MS, Math.min(RENEW_NAME_MS, (record.expires - now()) / 2)) }
 }

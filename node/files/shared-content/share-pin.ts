@@ -29,7 +29,8 @@ export async function setPinShare(
     throw new CodedError('E_INVALID_INPUT', `${cid} is pinned but not shared: ${risk}`, {
       hint: `check it with \`kairos ls ${cid}\`, and as the owner repeat the command with --confirm-share`,
     })
-  const hint = (link: CID): string => `if they may read that, run \`kairos pin add ${link} --share ${audience}\` first`
+  const hint = (link: CID): string =>
+    `if those cells may read the linked content, run \`kairos pin add ${link} --share ${audience}\` first`
   if (checkLinks === true && claim.mode === 'recursive')
     await requireNoPrivateLink(node, { root: CID.parse(cid), audience, hint }, signal)
   await sweep(node)

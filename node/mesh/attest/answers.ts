@@ -34,7 +34,7 @@ async function prove(
   signal: AbortSignal,
 ): Promise<Record<string, Uint8Array>> {
   const lacking = (key: string) =>
-    new CodedError('E_ATTEST_UNENROLLED', `${name} has nothing to prove itself with`, {
+    new CodedError('E_ATTEST_UNENROLLED', `${name} has no TPM or confidential hardware configured for attestation`, {
       hint: `set ${key} on ${name}, and restart it`,
     })
   if (asked.step === 'report') {
@@ -57,8 +57,12 @@ async function collectReport(entry: string, data: Buffer): Promise<Record<'repor
     )
     return { report, certificates }
   } catch (cause) {
-    throw new CodedError('E_ATTEST_UNENROLLED', `the machine makes no report: ${messageOf(cause)}`, {
-      hint: 'attest.tsm must name a directory in /sys/kernel/config/tsm/report whose files belong to the node’s user',
-    })
+    throw new CodedError(
+      'E_ATTEST_UNENROLLED',
+      `the machine cannot produce an attestation report: ${messageOf(cause)}`,
+      {
+        hint: 'attest.tsm must name a directory in /sys/kernel/config/tsm/report whose files belong to the node’s user',
+      },
+    )
   }
 }

@@ -36,7 +36,7 @@ export async function runVerify(io: Io, file: string, flags: VerifyFlags) {
   if (measurement !== undefined && measurement.toLowerCase() !== found.measurement)
     throw invalidReport(`has another measurement: ${found.measurement}`)
   if (collateral !== undefined && found.kind === 'SEV-SNP')
-    throw new CodedError('E_USAGE', '--collateral checks only Intel’s platforms, and this report is of SEV-SNP')
+    throw new CodedError('E_USAGE', '--collateral checks only Intel’s platforms, and this is an SEV-SNP report')
   const platform = collateral === undefined ? null : await platformOf(io, report, collateral, trust)
   await io.document({ ...found, platform, peerId: saved?.peerId ?? null }, () =>
     list([
@@ -69,6 +69,6 @@ function evidenceIn(bytes: Buffer, file: string) {
   try {
     return evidence.parse(JSON.parse(bytes.toString()))
   } catch (cause) {
-    throw new CodedError('E_INVALID_INPUT', `${file} is not what \`kairos attest NODE -o FILE\` writes`, { cause })
+    throw new CodedError('E_INVALID_INPUT', `${file} was not written by \`kairos attest NODE -o FILE\``, { cause })
   }
 }

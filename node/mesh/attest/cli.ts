@@ -48,7 +48,7 @@ export const register: Register = (program, io) => {
 
 async function attest(io: Io, node: string, { accept, roots, pcrs, output }: Flags): Promise<void> {
   if (accept === undefined && (roots ?? pcrs) !== undefined)
-    throw new CodedError('E_USAGE', '--roots and --pcrs change what is accepted', { hint: 'add --accept' })
+    throw new CodedError('E_USAGE', '--roots and --pcrs need --accept', { hint: 'add --accept' })
   const client = createClient(io)
   const found = await (accept
     ? client.ask(acceptNode, { node, pcrs, roots: roots && (await readText(io, roots, MAX_ROOTS_CHARS)) })
@@ -93,7 +93,7 @@ function registerVerify(parent: Command, io: Io): void {
     .action(async (file: string, flags: Omit<VerifyFlags, 'roots'>) => {
       const { roots } = parent.opts<Flags>()
       if (roots === undefined)
-        throw new CodedError('E_USAGE', 'a report is verified against the root certificate of AMD or Intel', {
+        throw new CodedError('E_USAGE', 'verifying a report needs the root certificate of AMD or Intel', {
           hint: 'get it from the manufacturer, and add --roots FILE',
         })
       await (await import('./cli-verify.ts')).runVerify(io, file, { ...flags, roots })

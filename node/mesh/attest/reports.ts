@@ -48,10 +48,10 @@ export function verifyReport(bytes: Buffer, trust: Trust): Report {
     if (error instanceof CodedError && error.code === 'E_ATTEST_INVALID') throw error
     throw invalidReport('is cut short or damaged')
   }
-  throw invalidReport('is neither of SEV-SNP, nor of TDX, nor an SGX quote of version 3')
+  throw invalidReport('is not an SEV-SNP report, a TDX quote or an SGX quote of version 3')
 }
 
-export function invalidReport(what: string, hint = 'do not trust the machine on this report'): CodedError {
+export function invalidReport(what: string, hint = 'do not trust the machine on the basis of this report'): CodedError {
   return new CodedError('E_ATTEST_INVALID', `the report ${what}`, { hint })
 }
 

@@ -77,7 +77,7 @@ export function checkQuote(
 ): Record<string, string> {
   if (digestOf(quote.key) !== expected.key)
     throw invalid(
-      'comes from another TPM than the enrolled one',
+      'comes from a different TPM than the enrolled one',
       'if you have replaced or cleared the TPM, add --accept --roots FILE; otherwise the node’s key was copied',
     )
   const [message, values] = [Buffer.from(quote.message), Buffer.from(quote.values)]

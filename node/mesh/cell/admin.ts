@@ -77,7 +77,7 @@ export class CellAdmin implements Omit<
     if (to !== undefined && member === undefined) throw unknownMember(to)
     const before = cell.status.leader
     if (cell.status.role !== 'leader') {
-      throw new CodedError('E_CELL_NOT_LEADER', 'only the leader hands its leadership over', {
+      throw new CodedError('E_CELL_NOT_LEADER', 'only the leader can transfer the leadership', {
         hint: `run the command on ${this.#nameOf(this.#leaderOf(cell)) || 'the leader'}`,
       })
     }
@@ -146,7 +146,7 @@ export class CellAdmin implements Omit<
     const { commands } = this.#init.running()
     // The first member to join gets the founder's id and vote, so the founder must join before anyone else.
     if (this.#members().length === 0)
-      throw new CodedError('E_NO_QUORUM', 'the founder of the cell is not its member yet')
+      throw new CodedError('E_NO_QUORUM', 'the founder has not become a member of the cell yet')
     this.#requireVersion(peer.toString())
     const { raftId = 0 } = await commands.submit({ type: 'member-join', peerId: peer.toString(), incarnation })
     return { raftId, members: this.#members().map(({ id, peerId }) => ({ raftId: id, peerId })) }
@@ -157,7 +157,7 @@ export class CellAdmin implements Omit<
     const version = neededVersion(this.#tree)
     if (version <= MIN_COMMAND_VERSION) return
     const heads = this.#init.headsOf(peerId)
-    if (heads === undefined) throw new CodedError('E_NO_QUORUM', 'the node has not told its release yet')
+    if (heads === undefined) throw new CodedError('E_NO_QUORUM', 'the node has not reported its release yet')
     if (Number(heads['commands']) >= version) return
     const name = this.#nameOf(peerId) || peerId
     throw new CodedError('E_MEMBER_OUTDATED', `${name} needs an upgrade, because the cell stores data in a newer form`)

@@ -101,9 +101,9 @@ function tolerance({ status: { voters, learners } }: CellService, members: CellM
   // A departing voter is briefly a learner too, but is no longer among the members.
   const isComing = members.some(({ peerId, sleeps }) => !sleeps && learners.includes(peerId))
   const next = isComing
-    ? 'a third one is catching up: wait for it'
+    ? 'a third voter is catching up; wait for it'
     : 'invite a third full node, or run `kairos member sleeps NAME` for one that is not always on'
-  return advice('cell voters', '2 voters: when either fails the cell stops', next)
+  return advice('cell voters', '2 voters: if either one fails, the cell stops', next)
 }
 
 function learners(members: CellMemberRow[], now: number): Finding {
@@ -139,7 +139,7 @@ function log({ status: { appliedIndex, snapshotIndex } }: CellService): Finding 
   if (length <= LONGEST_LOG) return good('cell log', `${length} entries since the last snapshot`)
   return bad(
     'cell log',
-    `${length} entries since the last snapshot: the log grows`,
+    `${length} entries since the last snapshot, so the log keeps growing`,
     'run kairos cell snapshot; if that fails, its error gives the reason',
   )
 }

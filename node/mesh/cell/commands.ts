@@ -216,7 +216,7 @@ function refusalOf({ code, at, wants, has }: Result & { ok: false }): string {
 
 function hintOf({ has }: Result & { ok: false }): string | undefined {
   if (has === undefined) return undefined
-  const more = 'have more members, in failure domains of their own: `kairos invite --role full`'
+  const more = 'add more members, each in its own failure domain, with `kairos invite --role full`'
   return has === 0 ? more : `ask for fewer copies (\`--rmin ${has}\`), or ${more}`
 }
 

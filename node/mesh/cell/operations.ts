@@ -174,7 +174,7 @@ async function find(cell: CellService, { membership, cellState }: CellParts, tex
     const found = peerIdNamed(members, text)
     if (found !== undefined) return found
   }
-  throw new CodedError('E_MEMBER_UNKNOWN', `no node that is known here is named ${text}`, {
+  throw new CodedError('E_MEMBER_UNKNOWN', `no known node is named ${text}`, {
     hint: '`kairos members` lists the cell, `kairos peers` all others',
   })
 }
@@ -209,7 +209,7 @@ const MAX_NODES_TO_ASK = 3
 /** The error for a node whose role has no cell. Its hint names the nodes to ask instead. */
 export function notInCell({ membership }: Pick<Parts, 'membership'>): CodedError {
   const { role, cell } = membership.self
-  return new CodedError('E_NOT_IN_ROLE', `a ${role} node takes no part in the agreement of cell ${cell}`, {
+  return new CodedError('E_NOT_IN_ROLE', `a ${role} node takes no part in the consensus of cell ${cell}`, {
     hint: askFullNodes({ membership }),
   })
 }

@@ -90,7 +90,12 @@ export const labelMember = defineRoute({
   summary: 'Sets a label of a member, or drops it with null.',
   params: z.strictObject({
     peer,
-    key: z.string().regex(/^[a-z0-9][a-z0-9._-]{0,62}$/, 'begins with a-z or 0-9; then also . _ and -; at most 63'),
+    key: z
+      .string()
+      .regex(
+        /^[a-z0-9][a-z0-9._-]{0,62}$/,
+        'must be at most 63 of a-z, 0-9, ".", "_" and "-", and begin with a letter or a digit',
+      ),
     value: lineOfText(1024).nullable(),
   }),
   answers: { document: labelDocument },

@@ -420,7 +420,7 @@ export class NodeCell implements CellService {
     const aheadMs = this.#ownAheadMs()
     if (aheadMs === 0) return
     this.#isHandingOver = true
-    this.#log.error('the clock of this node is not that of its cell: another node is to lead', { aheadMs })
+    this.#log.error('the clock of this node differs from that of its cell, so another node should lead', { aheadMs })
     this.transfer()
       .catch((error: unknown) => this.#log.warn('nobody else leads', { reason: messageOf(error) }))
       .finally(() => (this.#isHandingOver = false))

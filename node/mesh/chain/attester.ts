@@ -146,7 +146,7 @@ export class Attester implements Service {
     const own = this.#own.find(({ attestation: { epoch, index } }) => isSame(attestation, { epoch, index }))
     if (own !== undefined && !equalBytes(own.body, body)) {
       const { epoch, index } = attestation
-      this.#init.log.warn('a member of the cell attests something else than this node', { epoch, index })
+      this.#init.log.warn('a member of the cell attests a different state than this node', { epoch, index })
       return ignore('E_ATTESTATION_DIFFERS')
     }
     this.#signatures.add(member, body, signature)

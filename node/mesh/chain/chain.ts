@@ -418,7 +418,7 @@ interface Deletions {
 }
 
 function outOfOrder(what: string): CodedError {
-  return new CodedError('E_MESH_STORE_ORDER', `the store of epochs was handed what does not follow on it: ${what}`, {
+  return new CodedError('E_MESH_STORE_ORDER', `the store of epochs was given data that does not continue it: ${what}`, {
     hint: 'this is a bug in kairos; nothing was written',
   })
 }
@@ -448,7 +448,7 @@ async function proveChain(kept: ChainStore, values: Sublevel): Promise<void> {
   if (epoch === undefined || first === undefined) throw damagedChain(`an epoch of ${oldest} to ${height} is missing`)
   if (state === undefined) throw damagedChain(`the state of epoch ${height} is missing`)
   if (!Buffer.from(epoch.value).equals(value)) {
-    throw damagedChain(`epoch ${height} is ${CID.decode(epoch.value)}, ${CID.decode(value)} was written`)
+    throw damagedChain(`epoch ${height} is ${CID.decode(epoch.value)}, but ${CID.decode(value)} was written`)
   }
   if ((await kept.heightOf(value)) !== height) throw damagedChain(`the head ${CID.decode(value)} has no height`)
   let expected = Math.max(oldest, kept.gaps.back(height, CHECKED_AT_START))
@@ -456,7 +456,7 @@ async function proveChain(kept: ChainStore, values: Sublevel): Promise<void> {
     if (heightOfKey(key) !== expected) throw damagedChain(`there is no epoch ${expected}`)
     expected = kept.gaps.atOrAfter(expected + 1)
   }
-  if (expected !== height + 1) throw damagedChain(`it ends at epoch ${expected - 1}, ${height} was written`)
+  if (expected !== height + 1) throw damagedChain(`it ends at epoch ${expected - 1}, but epoch ${height} was written`)
 }
 
 async function proveEmpty(values: Sublevel): Promise<void> {

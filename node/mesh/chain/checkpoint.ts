@@ -45,14 +45,15 @@ export async function fetchCheckpoint(peer: PeerId, checkpoint: Checkpoint, aski
   const epochs: SyncEpoch[] = []
   for await (const epoch of client.range(peer, height, 2, signal)) epochs.push(epoch)
   const [at, next] = epochs
-  if (at === undefined || next === undefined) throw new Error('the peer has not got past it')
+  if (at === undefined || next === undefined) throw new Error('the peer has no later epoch yet')
   const bytes = await client.state(peer, height, signal)
   const block = openAt(at, checkpoint)
   const state = stateCodec.decode(bytes)
-  if (!equalBytes(cidOfSet(state.validators), block.header.nextValidators)) throw new Error('the state is of others')
-  if (!equalBytes(cidOf(bytes), headerOf(next.block).state)) throw new Error('the state is another')
+  if (!equalBytes(cidOfSet(state.validators), block.header.nextValidators))
+    throw new Error('the state has other validators')
+  if (!equalBytes(cidOf(bytes), headerOf(next.block).state)) throw new Error('the state does not match the epoch')
   const followed = checkFinal(state, [next.block, next.certificate], verify)
-  if (typeof followed === 'string') throw new Error(`the epoch after it does not hold (${followed})`)
+  if (typeof followed === 'string') throw new Error(`the next epoch is not valid (${followed})`)
   const certificate = certificateOf(at, block, state, verify)
   return { epoch: { value: block.value, block: at.block, certificate }, state }
 }
@@ -66,7 +67,7 @@ function certificateOf(
 ): Uint8Array {
   const decoded = certificateCodec.decode(certificate)
   const code = checkCertificate({ mesh, validators }, decoded, { height, value }, verify)
-  if (code !== undefined) throw new Error(`its certificate does not hold (${code})`)
+  if (code !== undefined) throw new Error(`its certificate is not valid (${code})`)
   return certificateCodec.encode(plain(decoded))
 }
 
@@ -89,9 +90,7 @@ export async function checkAgainst(chain: ChainStore, { height, cid }: Checkpoin
     'E_MESH_CHECKPOINT',
     `epoch ${height} is ${cidText(value)} here, and mesh.checkpoint says ${cidText(cid)}`,
     {
-      hint:
-        'one of the two belongs to a fork, which someone with old keys may have forged: ask operators that you ' +
-        'trust which one is theirs; then correct mesh.checkpoint, or move the directory mesh of this node away',
+      hint: 'one of the two belongs to a fork, which someone with old keys may have forged. Ask operators whom you trust which epoch they have. Then correct mesh.checkpoint, or move this node’s subdirectory `mesh` away',
     },
   )
 }

@@ -120,7 +120,7 @@ function operators({ operators, toleratedFaults }: ChainSummary): Finding {
   const count = `${operators} operator${operators === 1 ? '' : 's'}`
   if (toleratedFaults > 0) return good('chain operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
   const remedy = 'four operators of equal weight tolerate one; invite one with `kairos invite --operator NAME`'
-  return advice('chain operators', `${count}: none of them may be Byzantine`, remedy)
+  return advice('chain operators', `${count}; the mesh tolerates no Byzantine operator`, remedy)
 }
 
 /** The time of an epoch is the median of its validators' clocks. */
@@ -176,7 +176,7 @@ export function checkSigners({
   const findName = (peerId: string): string => membership.recall(peerId)?.name ?? peerId
   const [released] = listReleased(tree, state.height)
   if (released !== undefined) {
-    const message = `${findName(released)} does not sign for the cell, because a command has begun to take its vote`
+    const message = `${findName(released)} does not sign for the cell, because a command has begun to remove its vote`
     const remedy = suggest`if that command was interrupted, repeat it, or withdraw it with ${command('member always-on', [released])}`
     return [warning('chain members', message, remedy)]
   }

@@ -239,6 +239,7 @@ function policyArgument(text: string): Partial<Policy> {
   if (!Object.hasOwn(POLICY, key))
     throw new InvalidArgumentError(`Give KEY=VALUE; keys: ${Object.keys(POLICY).join(', ')}.`)
   const parsed = POLICY[key as keyof typeof POLICY](value)
-  if (parsed === undefined) throw new InvalidArgumentError(`${value} is no value of ${key}.${FORMS[key] ?? ''}`)
+  if (parsed === undefined)
+    throw new InvalidArgumentError(`${value} is not a valid value of ${key}.${FORMS[key] ?? ''}`)
   return { [key]: parsed }
 }

@@ -11,7 +11,7 @@ export function explainHindrance(participant: Participant): CodedError | undefin
   if (hindrance === undefined) return undefined
   if (hindrance === 'stuck') return explainStuck(participant)
   if (hindrance === 'log-ahead') return aheadOfEpochs(facts.chain.height + 1, facts.logHeight!)
-  return new CodedError('E_SYNC_NOBODY', 'no connected node tells its epochs', {
+  return new CodedError('E_SYNC_NOBODY', 'no connected node serves epochs', {
     hint: suggest`check with kairos peers that a full node or a witness of the mesh is connected; if one runs at a new address, run ${connectTo({ on: 'fellow' })}`,
   })
 }

@@ -81,7 +81,7 @@ export function keyOfMember(text: string, { membership }: Pick<Parts, 'membershi
     return strictKeyFrom(named ?? text)
   } catch (cause) {
     throw new CodedError('E_PEER_ID_INVALID', `${text} is neither a peer id nor a known name`, {
-      hint: 'kairos peers lists the nodes that are known; one that is not says its own with kairos id',
+      hint: '`kairos peers` lists the known nodes; for another node, run `kairos id` on it and give its peer id',
       cause,
     })
   }

@@ -13,7 +13,10 @@ import type { Validating } from './validating.ts'
 
 const NOTICES: Record<Notice, [level: 'warn' | 'error', message: string]> = {
   'lost-votes': ['warn', 'this node was restored from an older copy, and fetches what it signed since then'],
-  'log-ahead': ['error', 'this node may have voted in later epochs than it has: it follows until it has them'],
+  'log-ahead': [
+    'error',
+    'this node may have voted in later epochs than it stores, so it does not vote until it has fetched them',
+  ],
   duplicate: ['error', 'another machine signs with the key of this node: this one stops voting'],
 }
 

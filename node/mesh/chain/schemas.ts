@@ -379,7 +379,7 @@ export const changeDocument = z
     }),
     z.strictObject({
       type: z.literal('resolution'),
-      name: z.string().regex(RESOLUTION_NAME, 'a-z, 0-9, ".", "_" and "-"; at most 64'),
+      name: z.string().regex(RESOLUTION_NAME, 'must be at most 64 of a-z, 0-9, ".", "_" and "-"'),
       document: z
         .string()
         .regex(RESOLUTION_DOCUMENT, 'a CID of version 1 in base32')
@@ -388,7 +388,7 @@ export const changeDocument = z
     }),
     z.strictObject({
       type: z.literal('policy-set'),
-      policy: policyChange.refine((given) => Object.keys(given).length > 0, 'give what is to change'),
+      policy: policyChange.refine((given) => Object.keys(given).length > 0, 'give at least one setting to change'),
     }),
   ])
   .meta({ id: 'Change' })

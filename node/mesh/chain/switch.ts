@@ -149,7 +149,7 @@ export function checkSwitch(node: Node): Finding[] {
   const remedy =
     awaited.length === 0
       ? 'wait a few epochs, because the validators switch it by themselves'
-      : `it switches by itself once ${who} have upgraded and ended their trial; this node has not heard that from ${names}${shortcut}`
+      : `the chain switches by itself once ${who} have upgraded and ended their trial; this node has not heard that from ${names}${shortcut}`
   const message = 'the chain still has the rules of an earlier release'
   if (hasSummaries(policy)) return [advice('chain rules', message, remedy)]
   return [warning('chain rules', `${message}, under which the signals of upgraded nodes do not count`, remedy)]

@@ -35,7 +35,11 @@ export function checkCertificate(kept: ManagedCertificate, now: number): Finding
   if (now >= certificate.notAfter)
     return bad(check, `it expired ${span(now - certificate.notAfter)} ago${cause}`, remedy)
   if (now < certificate.notBefore)
-    return warning(check, `it is valid only in ${span(certificate.notBefore - now)}`, 'check the clock of this machine')
+    return warning(
+      check,
+      `it becomes valid only in ${span(certificate.notBefore - now)}`,
+      'check the clock of this machine',
+    )
   const message = `it expires in ${span(certificate.notAfter - now)}${cause}`
   const isStuck = problem !== undefined && (failures > TOLERATED_FAILURES || kept.nextOrderAt === undefined)
   return isStuck || isEnding(certificate, now) ? warning(check, message, remedy) : good(check, message)
@@ -50,5 +54,5 @@ export function checkHosts(hosts: readonly string[], all: readonly ManagedCertif
   const remedy = all.some(({ source }) => source === 'acme')
     ? 'wildcards are proved by DNS: set https.acme.dns_port or https.acme.dns_hook'
     : 'put a certificate with these names into the files of https.tls'
-  return [bad('https', `browsers refuse ${missing.join(', ')}, which no certificate names`, remedy)]
+  return [bad('https', `browsers refuse ${missing.join(', ')}, because no certificate covers it`, remedy)]
 }

@@ -111,7 +111,7 @@ export function create(node: NodeContext, config: HttpsConfig): RunningFeature<H
 function checkListeners({ config: { network, api } }: NodeContext, { url }: HttpsConfig): Finding[] {
   const addresses = network.listen.filter(isSecureAddress)
   if (addresses.length === 0 || url !== undefined || api.tls !== undefined) return []
-  const message = `${addresses.join(', ')} cannot speak TLS without a certificate, so the node tells nobody of it`
+  const message = `${addresses.join(', ')} cannot speak TLS without a certificate, so the node does not announce it`
   return [warning('https', message, 'set https.url or api.tls, or remove the address from network.listen')]
 }
 
@@ -139,8 +139,8 @@ function handlersOf(node: NodeContext, ports: Ports): Handler[] {
     serve(renewCertificates, async ({ params }) => {
       const { authority } = await ports.turn.run(async () => ports.current.certificates)
       if (authority === undefined)
-        throw new CodedError('E_NO_HTTPS', 'this node gets no certificates from an authority', {
-          hint: 'run `kairos https setup`; files that you replace are read again by themselves',
+        throw new CodedError('E_NO_HTTPS', 'this node is not set up to get certificates from an authority', {
+          hint: 'run `kairos https setup`; if you use certificate files of your own, the node rereads them when you replace them',
         })
       // An order goes on when its caller leaves, because the authority counts it anyway.
       await authority.renew(params.force, api.stopping)

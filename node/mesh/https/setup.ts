@@ -26,7 +26,7 @@ const FORWARDED_PORTS = [8443, 8444, 8445]
 const WAYS_OUT =
   'If nothing can reach your home, as behind a provider’s shared address, let a small rented server join the cell and set HTTPS up there (docs/features/https.md has the steps), or ask your provider for a public IPv4 address'
 const BY_DNS =
-  'an authority connects only to port 443, so forward that port by hand, or set https.acme.challenge to dns-01, with which a high port works (docs/features/https.md)'
+  'an authority connects only to port 443, so forward that port by hand, or set https.acme.challenge to dns-01, which also works with a high port (docs/features/https.md)'
 
 type Request = ParamsOf<typeof setUpHttps>
 interface Ports {
@@ -58,7 +58,7 @@ export async function setUp(node: NodeContext, ports: Ports, request: Request): 
   if (!upnp && port === outer) steps.push(`A router or firewall in front of it must let port ${port} through.`)
   else if (!upnp) steps.push(`A router or firewall in front of it must forward port ${outer} to that port.`)
   if (!upnp && outer < 1024 && port !== outer)
-    steps.push(`Without a router, give --port ${outer}, for which Linux asks the capability CAP_NET_BIND_SERVICE.`)
+    steps.push(`Without a router, give --port ${outer}, which on Linux needs the capability CAP_NET_BIND_SERVICE.`)
   // The directory is read without an account, so any key will do.
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const { meta } = await new AcmeClient(directory, privateKey, node.api.stopping).directory().catch(reworded)
@@ -118,7 +118,7 @@ function requireFit({ membership, config }: NodeContext, { tls, api_host: apiHos
     throw refusal('phones and links need HTTPS on a full node', 'run `kairos https setup` on a full node of this cell')
   if ((tls ?? apiHost) !== undefined || (Reflect.get(config, 'gateway') as { https?: boolean } | undefined)?.https)
     throw refusal(
-      'the public port has a certificate of your own, or serves further hosts',
+      'the public port uses your own certificate, or serves additional hosts',
       'change it with `kairos config set`, and restart the node',
     )
 }
@@ -161,7 +161,7 @@ async function chooseUrl(node: NodeContext, before: URL | null, request: Request
   const found = (await lookup(host, { all: true }).catch(() => [])).map(({ address }) => address)
   if (request.directory === LETS_ENCRYPT && found.length === 0)
     throw refusal(
-      `the name ${host} leads nowhere`,
+      `the name ${host} does not resolve to an address`,
       `point it at ${router?.host ?? 'your public address'} in its DNS, and try again`,
     )
   if (isIP(host) !== 0)
@@ -182,11 +182,11 @@ async function findAddress({ network, api }: NodeContext, own: string[], finder?
   try {
     const signal = anySignal([api.stopping, AbortSignal.timeout(ASK_MS)])
     const said = String(await readUpTo(await sendRequest(new URL(finder), { signal, agent: false }), 256)).trim()
-    if (isIP(said) === 0) throw new Error('its answer is no address')
+    if (isIP(said) === 0) throw new Error('its answer is not an address')
     return said
   } catch (error) {
     throw refusal(
-      `${new URL(finder).host} has not told the address: ${reasonOf(error)}`,
+      `${new URL(finder).host} did not return the address: ${reasonOf(error)}`,
       'give a name, or another service',
     )
   }

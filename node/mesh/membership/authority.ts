@@ -120,7 +120,8 @@ export class Authority {
   requireToGive(grant: Grant): void {
     checkChain(this.#genesis, this.#chain, peerIdFromString(this.#self.peerId), this.#clock.now(), ANY_ROOT)
     const isJoined = grant.cell !== this.#self.cell && this.#verifier.isOperator(grant.cell)
-    if (isJoined) throw refuse('E_TICKET_RIGHTS', `${grant.cell} is an operator, and only its own nodes invite to it`)
+    if (isJoined)
+      throw refuse('E_TICKET_RIGHTS', `${grant.cell} is an operator, and only its own nodes can invite nodes into it`)
     const given = { ...granteeIn(this.#self.cell), rights: this.#givenRights(this.#self.peerId) }
     if (brokenBy(this.#genesis, given, grant) === undefined) return
     const isDenied = (member: Member): boolean => brokenBy(this.#genesis, member, grant) !== undefined

@@ -48,7 +48,7 @@ export async function requireMembership(paths: Paths): Promise<MembershipFiles> 
   const files = await readMembership(paths)
   if (files !== undefined) return files
   throw new CodedError('E_MEMBERSHIP_MISSING', 'this node belongs to no mesh yet', {
-    hint: 'kairos init makes a mesh of one; kairos join TICKET enters one; a founder adopts its genesis with kairos init --genesis FILE',
+    hint: 'run `kairos init` to create a mesh, or `kairos join TICKET` to join one; a founder adopts its genesis with `kairos init --genesis FILE`',
   })
 }
 

@@ -22,7 +22,7 @@ export function requireProofOfFound({ genesis, self, links, state }: FoundHolder
   if (!state.operators.some(isOwn))
     throw new CodedError(
       'E_TICKET_RIGHTS',
-      `${self.cell} is no operator yet, so other cells would refuse the new node`,
+      `${self.cell} is not an operator yet, so other cells would refuse the new node`,
       {
         hint: 'let a node of an operator make this ticket',
       },

@@ -87,7 +87,7 @@ async function inviteWithLink(
     const { role, uses = 1, expiresInSeconds: _, requireTpm: __, ...others } = params
     if (role !== 'full' || uses !== 1 || Object.keys(others).length > 0)
       throw new CodedError('E_INVALID_INPUT', 'a ticket for an operator admits one full node, which is always on', {
-        hint: 'give only --weight, --for and --require-tpm beside --operator; the new operator invites its other nodes itself',
+        hint: 'combine --operator only with --weight, --for and --require-tpm; the new operator invites its other nodes itself',
       })
     return node.operations.mesh.inviteOperator({ cell: operator, weight }, (grant) =>
       node.operations.invite({ ...params, ...grant }),
@@ -107,14 +107,16 @@ async function inviteWithFolder(
   if (phone && (folder === undefined || as === 'owner' || request.requireTpm !== undefined))
     throw new CodedError(
       'E_INVALID_INPUT',
-      'a phone is invited to a folder, as a writer or a reader and without a TPM',
+      'a phone can be invited only to a folder, only as a writer or a reader, and without --require-tpm',
       {
         hint: 'run `kairos invite --folder FOLDER --phone`, with `--as reader` if it must not upload',
       },
     )
   if (folder === undefined) {
     if (as === undefined) return { document: await node.operations.invite(request) }
-    throw new CodedError('E_INVALID_INPUT', '--as gives a role in a folder', { hint: 'add --folder FOLDER' })
+    throw new CodedError('E_INVALID_INPUT', '--as sets a role in a folder, so it needs --folder', {
+      hint: 'add --folder FOLDER',
+    })
   }
   const { self } = node.membership
   if (request.role !== 'light' || (request.uses ?? 1) !== 1 || (request.cell ?? self.cell) !== self.cell)

@@ -54,7 +54,7 @@ function checkPlace({ node }: Config, self: Member): void {
       'E_CONFIG_INVALID',
       `node.${key} is ${node[key]}, but this node was admitted as ${self[key]}`,
       {
-        hint: `kairos config set node.${key} ${self[key]}; another ${key} needs another ticket`,
+        hint: `run \`kairos config set node.${key} ${self[key]}\`; to change the ${key}, join with a new ticket`,
       },
     )
   }

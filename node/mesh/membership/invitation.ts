@@ -34,7 +34,7 @@ export function readable(text: string): string {
     parseTicket(text)
     return text
   } catch (cause) {
-    throw new CodedError('E_INVALID_INPUT', 'no ticket can carry this cell, these rights or these addresses', {
+    throw new CodedError('E_INVALID_INPUT', 'the cell, the rights or the addresses are not valid for a ticket', {
       hint: 'a cell name has up to 32 characters from a–z, 0–9 and -',
       cause,
     })
@@ -44,7 +44,7 @@ export function readable(text: string): string {
 export function mayNotInvite(name: string): CodedError {
   return new CodedError(
     'E_TICKET_RIGHTS',
-    'this node may not invite, because it is no voter and lacks the right `issue`',
+    'this node may not invite, because it is not a voter and lacks the right `issue`',
     {
       hint: `invite from a voter, or have the cell grant the right with \`kairos member grant ${shellWord(name)} issue\``,
     },

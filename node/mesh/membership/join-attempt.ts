@@ -101,7 +101,8 @@ async function showTicket(
     await libp2p.stop()
   }
   const membership = joined()
-  if (membership === undefined) throw new CodedError('E_ADMISSION_MALFORMED', 'no certificate came for the ticket')
+  if (membership === undefined)
+    throw new CodedError('E_ADMISSION_MALFORMED', 'the peer sent no certificate for the ticket')
   return membership
 }
 

@@ -428,7 +428,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     // The cell judges by its own time, which lags in an unconfirmed span.
     if (this.#clock.isUnconfirmed && ticket.expires <= latest) throw refuse('E_TICKET_EXPIRED')
     if (ticket.expires > this.#clock.latest() + MAX_AHEAD_MS)
-      throw refuse('E_TICKET_RIGHTS', 'it is for longer than a ticket may be')
+      throw refuse('E_TICKET_RIGHTS', 'it is valid for longer than a ticket may be')
     const enrol = ticket.tpm === undefined ? undefined : await (await this.tpmGate()).check(ticket, subject, tpm)
     const certificate = () =>
       issueCertificate(this.#key, {

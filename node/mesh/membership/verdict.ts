@@ -383,7 +383,7 @@ function requireCrossingsAccepted(hearing: Hearing): boolean {
     if (subjects.some((one) => facts.signersOf(cell).includes(one) || facts.findEntry(cell, one))) return true
     const { isChecked, find } = consult(hearing, cell, subjects.reverse())
     if (isChecked && !subjects.some(find))
-      throw refuse('E_CERT_CROSSES_CELLS', `${cell} is an operator, and only its own nodes admit to it`)
+      throw refuse('E_CERT_CROSSES_CELLS', `${cell} is an operator, and only its own nodes can admit nodes into it`)
     return isChecked
   })
   return !checks.includes(false)

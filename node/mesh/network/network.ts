@@ -359,7 +359,7 @@ class MeshNetwork implements Network {
       throw (
         refusalFrom(cause) ??
         new CodedError('E_DIAL_FAILED', `${target} was not reached: ${messageOf(cause)}`, {
-          hint: 'check that the node runs and that the address is its own',
+          hint: 'check that the node is running and that the address belongs to it',
           cause,
         })
       )

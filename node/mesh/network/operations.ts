@@ -21,7 +21,7 @@ export async function peersOf({ network, pool }: PeerParts): Promise<PeerRow[]> 
 export async function connectTo(parts: PeerParts, address: string, signal: AbortSignal): Promise<PeerRow> {
   const peerId = await parts.network.connect(address, signal)
   const row = (await peersOf(parts)).find((peer) => peer.peerId === peerId)
-  if (row === undefined) throw new CodedError('E_DIAL_FAILED', `${peerId} hung up after it was dialled`)
+  if (row === undefined) throw new CodedError('E_DIAL_FAILED', `${peerId} closed the connection after it was dialled`)
   return row
 }
 
@@ -50,7 +50,7 @@ export function peerIdOf(text: string): PeerId {
   try {
     return peerIdFromString(text)
   } catch (cause) {
-    throw new CodedError('E_PEER_ID_INVALID', `no node that is known here is called ${text}, and it is not a peer id`, {
+    throw new CodedError('E_PEER_ID_INVALID', `${text} is neither the name of a known node nor a peer id`, {
       hint: '`kairos peers` lists them',
       cause,
     })

@@ -77,7 +77,7 @@ async function confirm(node: NodeContext, { kind, name }: ParamsOf<typeof confir
     })
   // A node that the backup does not know chooses its own name, and could take that of another.
   if (meant.length > 1 && name !== undefined)
-    throw new CodedError('E_INVALID_INPUT', `${meant.length} of that kind are called ${name}`, {
+    throw new CodedError('E_INVALID_INPUT', `${meant.length} shares of that kind are called ${name}`, {
       hint: `give one of ${someOf(meant.map((one) => one.name))}`,
     })
   await confirmOpenings(node.cellState!, meant)
@@ -122,6 +122,6 @@ async function end(node: NodeContext, { kind, name = ALL.name }: ParamsOf<typeof
   const left = meant.find((one) => one.end !== undefined)
   if (left === undefined) return ended
   throw new CodedError('E_INVALID_INPUT', `the cell still shares ${what} with ${left.audience.join(', ')}`, {
-    hint: left.end === null ? 'this sharing cannot end' : `run \`${left.end}\``,
+    hint: left.end === null ? 'this share cannot be ended' : `run \`${left.end}\``,
   })
 }

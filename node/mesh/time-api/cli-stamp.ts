@@ -39,7 +39,7 @@ export function registerStamps(time: Command, io: Io): void {
     .description('verify by when a file existed; no node is needed')
   trustFlags(verify).action(async (file: string, given: string | undefined, flags: TrustFlags) => {
     if (file === '-' && given === undefined)
-      throw new CodedError('E_USAGE', 'the proof is missing', { hint: 'name it after the -' })
+      throw new CodedError('E_USAGE', 'the proof is missing', { hint: 'name the proof file after the -' })
     const { verifyStamp } = await import('./stamp.ts')
     const sha256 = await hashOf(io, file)
     const proof = await readBounded(

@@ -34,7 +34,7 @@ function meshClock(reading: TimeQuality, sources: readonly SourceRow[], isLowPow
     return warning(
       check,
       'is not known since a crash, so this node takes no readings',
-      suggest`Connect the node to its cell, or set its clock. If the wait goes on, run ${RESET_TIME}, or let it end within ten minutes.`,
+      suggest`Connect the node to its cell, or set its clock. The wait ends by itself within ten minutes; to end it now, run ${RESET_TIME}.`,
     )
   if (reading.excessMs > MAX_EXCESS_MS)
     return bad(
@@ -59,7 +59,7 @@ function hostClock({ hostAheadMs, boundMs }: TimeQuality, config: TimeConfig): F
     warning(
       'machine clock',
       message,
-      suggest`Set it by NTP (chronyc tracking, timedatectl). If it is right, look for the wrong one in ${command('time sources')}.`,
+      suggest`Set the clock by NTP (chronyc tracking, timedatectl). If it is right, look for the wrong one in ${command('time sources')}.`,
     ),
   ]
 }

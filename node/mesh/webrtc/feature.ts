@@ -8,7 +8,7 @@ export const webrtc = defineFeature({
   errors: {
     E_WEBRTC_FAILED: unreachable('A WebRTC connection could not be opened, or has broken.'),
     E_WEBRTC_PROTOCOL: invalid('A peer violates the protocol of WebRTC connections.'),
-    E_WEBRTC_REFUSED: denied('The node takes no WebRTC offer or STUN request from this peer now.'),
+    E_WEBRTC_REFUSED: denied('The node accepts no WebRTC offer or STUN request from this peer now.'),
   },
   config: () => import('./config.ts'),
   service: () => import('./service.ts'),

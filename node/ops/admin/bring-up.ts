@@ -45,7 +45,7 @@ export async function refuseSecondNode({ paths, service }: Place): Promise<void>
   if (process.geteuid?.() !== 0 || service.suffix !== '' || existsSync(paths.key)) return
   const unit = (await listMachineUnits(service.env)).find(({ root }) => root !== undefined && root !== paths.root)
   if (unit !== undefined)
-    throw new CodedError('E_SERVICE', `this machine has a node in ${unit.root}, which ${unit.name} runs`, {
+    throw new CodedError('E_SERVICE', `this machine already has a node in ${unit.root}, which ${unit.name} runs`, {
       hint: `run \`kairos --path ${shellWord(unit.root!)} up\`; for a second node, name another directory`,
     })
 }
@@ -65,7 +65,7 @@ export async function bringUp(io: Io, place: Place, wantsService: boolean): Prom
   await forgetStartFailure(paths.root)
   const { hasEnded, ...started } = await (wantsService ? launch(io, place, unit) : startInBackground(place))
   if (await awaitApi(io, place, started, hasEnded)) return started
-  throw new CodedError('E_SERVICE', 'the node has ended before it was ready', { hint: `read its log: ${started.log}` })
+  throw new CodedError('E_SERVICE', 'the node exited before it was ready', { hint: `read its log: ${started.log}` })
 }
 
 async function findRunning(place: Place, unit: string | undefined): Promise<Started> {
@@ -109,7 +109,9 @@ async function startService(io: Io, place: Place): Promise<Launch> {
   const { sources = {} } = await loadConfig({ path: paths.config, env: io.env }).catch(() => ({ sources: undefined }))
   const unseen = Object.keys(sources).filter((key) => sources[key] === 'variable')
   if (unseen.length > 0)
-    advice.push(`A service does not see your variables, so set this with \`kairos config set\`: ${unseen.join(', ')}.`)
+    advice.push(
+      `A service does not see your environment variables, so set this with \`kairos config set\`: ${unseen.join(', ')}.`,
+    )
   const hasEnded = async () => (await manager.isActive?.()) === false
   return { runs: 'service', wasRunning: false, log: manager.log, advice, hasEnded }
 }

@@ -49,7 +49,7 @@ function requireFitting(typed: readonly Option[], allowed: readonly Option[], ha
   const flag = typed.find((option) => !isAmong(option, allowed))?.long
   if (flag === undefined) return
   throw hasTicket
-    ? new CodedError('E_USAGE', `${flag} applies only to a new mesh, and a ticket leads to an existing one`, {
+    ? new CodedError('E_USAGE', `${flag} applies only to a new mesh, but a ticket joins an existing one`, {
         hint: 'leave out the flag; `kairos invite` chooses the role and the cell of a new node',
       })
     : new CodedError('E_USAGE', `${flag} needs a ticket`, { hint: 'run `kairos up TICKET`' })

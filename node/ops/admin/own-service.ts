@@ -30,7 +30,7 @@ export async function define(place: Place): Promise<void> {
   const rival = await findRival(place)
   if (rival !== undefined)
     throw new CodedError('E_SERVICE', `no service is installed, because ${rival}`, {
-      hint: 'a node has one service, which is its owner’s or the machine’s; `kairos up` starts the node',
+      hint: 'a node can have only one service, either its owner’s or the machine’s; `kairos up` starts the node',
     })
   const odd = [...service.command, ...Object.values(service.variables)].find((word) => /\p{Cc}/u.test(word))
   if (odd !== undefined)

@@ -34,13 +34,13 @@ function registerSeal(key: Command, io: Io): void {
     .option('--force', FORCE)
     .action(async ({ backup, ...flags }: Partial<SealFlags> & { passphrase?: true }) => {
       if (flags.tpm === undefined && flags.passphrase === undefined)
-        throw new CodedError('E_USAGE', 'the key needs something to be sealed with', {
+        throw new CodedError('E_USAGE', 'no method of sealing the key was given', {
           hint: 'add --tpm or --passphrase',
         })
       if (backup === undefined)
         throw new CodedError(
           'E_USAGE',
-          'a key is sealed only after a backup, because a lost seal would lose the node',
+          'a key can be sealed only after a backup, because the node would be lost if the seal failed to open',
           {
             hint: 'run `kairos key export -o FILE` with a file on another disk, and add --backup FILE',
           },

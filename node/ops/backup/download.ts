@@ -58,9 +58,13 @@ export async function download(io: Io, output: string, flags: BackupFlags): Prom
 /** A passphrase goes with the node to any machine, so such a key stays sealed. A TPM does not. */
 async function readOwnKey(io: Io, paths: Paths, mayUnseal: boolean): Promise<OwnKey> {
   if (!existsSync(paths.key))
-    throw new CodedError('E_KEY_MISSING', `the API serves no key, and there is none at ${paths.key}`, {
-      hint: AT_THE_NODE,
-    })
+    throw new CodedError(
+      'E_KEY_MISSING',
+      `the API never serves the node key, and there is no key file at ${paths.key}`,
+      {
+        hint: AT_THE_NODE,
+      },
+    )
   const seal = mayUnseal ? undefined : await sealOf(paths.key)
   if (seal?.with === 'tpm')
     throw new CodedError('E_KEY_SEALED', 'the node key is sealed with a TPM, so no other machine could restore it', {

@@ -100,7 +100,8 @@ function encodeFrame({ section, rows }: Frame): Uint8Array[] {
 export async function* decodeFrames(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<ReadFrame> {
   const input = new Input(chunks)
   try {
-    if (!MAGIC.equals(await input.read(MAGIC.length))) throw damaged('it does not begin as a backup of Kairos')
+    if (!MAGIC.equals(await input.read(MAGIC.length)))
+      throw damaged('it does not begin with the header of a Kairos backup')
     const hash = createHash('sha256').update(MAGIC)
     for (let start = [MAGIC]; ; start = []) {
       const { frame, head, body } = await readFrame(input)
@@ -113,7 +114,7 @@ export async function* decodeFrames(chunks: AsyncIterable<Uint8Array>): AsyncGen
             .equals(frame.rows[0]?.[0] ?? Buffer.alloc(0))
         )
           throw damaged('it does not match its hash')
-        if ((await input.read(1)).length > 0) throw damaged('there are bytes after its end')
+        if ((await input.read(1)).length > 0) throw damaged('it has extra bytes after its end')
         return yield { ...frame, encoded, hashBefore: hash }
       }
       hash.update(head).update(body)

@@ -40,11 +40,13 @@ export async function identityFor(backup: Verified, paths: Paths, config: Config
   const given = await givenKey(backup, keyFile)
   if (membership !== undefined && meshIdOf(membership.genesis) !== header.meshId)
     throw foreign(
-      `the backup is of the mesh ${header.meshId}, but ${paths.root} belongs to ${meshIdOf(membership.genesis)}`,
+      `the backup belongs to the mesh ${header.meshId}, but ${paths.root} belongs to ${meshIdOf(membership.genesis)}`,
     )
   if (own !== undefined && own !== header.peerId) {
     if (membership === undefined || config.node.role !== 'full' || config.node.cell !== header.cell)
-      throw foreign(`the node in ${paths.root} is not a full node of the cell ${header.cell}, which the backup is of`)
+      throw foreign(
+        `the node in ${paths.root} is not a full node of the cell ${header.cell}, to which the backup belongs`,
+      )
     return { kind: 'member', peerId: own, meshId: header.meshId, isOwnDirectory: true, files: {} }
   }
   if (own === undefined && membership !== undefined && existsSync(paths.config) && config.name !== header.name)
@@ -79,7 +81,7 @@ export async function lostKeyOf(backup: Verified, paths: Paths, config: Config):
       hint: 'if the seal does not open, run `kairos key unseal --backup FILE`',
     })
   if ((await unlessUnreadable(peerIdOfKey(paths.key))) !== undefined)
-    throw new CodedError('E_KEY_EXISTS', `${paths.key} is whole, and a key is never replaced`, {
+    throw new CodedError('E_KEY_EXISTS', `${paths.key} is intact, and a key is never replaced`, {
       hint: 'start the node with `kairos run`',
     })
   if (backup.files.key === undefined) throw keyNeeded(paths)

@@ -109,7 +109,7 @@ async function keyInBackup(io: Io, file: string, peerId: string): Promise<Ed2551
     })
   const key = parseNodeKey(text, file)
   if (key.publicKey.toString() === peerId) return key
-  throw new CodedError('E_BACKUP_FOREIGN', `${file} holds the key of another node than ${peerId}`, {
+  throw new CodedError('E_BACKUP_FOREIGN', `${file} does not hold the key of ${peerId}`, {
     hint: 'nothing was changed; give a backup that this node has made',
   })
 }
@@ -133,9 +133,10 @@ async function keyTextIn(source: AsyncIterable<Uint8Array>, file: string): Promi
 /** Sealing would protect nothing while a readable copy of the key lies beside it. */
 async function requireNoCopy({ root, key: file }: Paths, backup: string, key: Ed25519PrivateKey): Promise<void> {
   const refuse = (what: string, hint: string) =>
-    new CodedError('E_INVALID_INPUT', `${what}, so the disk would still give the key away`, { hint })
+    new CodedError('E_INVALID_INPUT', `${what}, so the key could still be read from the disk`, { hint })
   const own = await lstat(file)
-  if (own.isSymbolicLink() || own.nlink > 1) throw refuse(`${file} is a link`, 'move the only file to its place')
+  if (own.isSymbolicLink() || own.nlink > 1)
+    throw refuse(`${file} is a link`, 'replace the link with the key file itself, and keep no other copy')
   const given = backup === '-' ? '' : await realpath(backup).catch(() => '')
   if (given.startsWith((await realpath(root)) + sep))
     throw refuse(`${backup} lies in the node’s directory`, 'move it to another disk')

@@ -39,8 +39,8 @@ export function create(node: NodeContext): RunningFeature<Backups> {
 
 /** A missing backup is a risk and not a fault, so the finding is at most advice. */
 export function backupFinding(last: LastBackup | undefined, now: number): Finding {
-  if (last === undefined) return advice('backup', 'this node has made no whole backup', COMMAND, 'make a backup')
+  if (last === undefined) return advice('backup', 'this node has made no complete backup', COMMAND, 'make a backup')
   const ageMs = Math.max(0, now - Date.parse(last.created))
-  const message = `the last whole backup was made ${humanDuration(Math.round(ageMs / 1000))} ago`
+  const message = `the last complete backup was made ${humanDuration(Math.round(ageMs / 1000))} ago`
   return ageMs > OLD_MS ? advice('backup', message, COMMAND, 'make a new backup') : good('backup', message)
 }

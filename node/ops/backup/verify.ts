@@ -77,7 +77,7 @@ export async function* verifiedFrames(
   if (root(tree).toString() !== header.root) throw damaged('its state does not match the hash in its header')
   stateOf(fromSorted(format))
   const genesis = inspected(() => parseGenesis(JSON.parse(String(files.genesis))))
-  if (meshIdOf(genesis) !== header.meshId) throw damaged('its genesis is that of another mesh')
+  if (meshIdOf(genesis) !== header.meshId) throw damaged('its genesis belongs to another mesh')
   checkKey(reader.contents)
   return { ...reader.contents, genesis, tree }
 }
@@ -85,7 +85,7 @@ export async function* verifiedFrames(
 /** @throws {CodedError} E_BACKUP_DAMAGED */
 export function checkKey({ header, files }: Contents): void {
   if (files.key !== undefined && inspected(() => peerIdIn(String(files.key))) !== header.peerId)
-    throw damaged('its key is that of another node')
+    throw damaged('its key belongs to another node')
 }
 
 function peerIdIn(key: string): string {

@@ -57,7 +57,7 @@ export function problemOf(error: unknown, deadline: AbortSignal, timeoutMs: numb
   if (deadline.aborted) return `the receiver did not answer within ${timeoutMs / 1000} s`
   const { code } = (error ?? {}) as { code?: unknown }
   const reason = typeof code === 'string' ? code : 'no answer'
-  if (reason === 'ENOTPUBLIC') return 'its name leads to an address that is not public'
+  if (reason === 'ENOTPUBLIC') return 'its name resolves to an address that is not public'
   return reason.startsWith('HPE_') ? 'the answer is not HTTP' : `the request failed (${reason})`
 }
 

@@ -114,7 +114,7 @@ class ChannelService implements Channels {
       return
     }
     const { kind, recipients } = await this.#find(name, message.to)
-    if (kind === 'heartbeat') throw new CodedError('E_NO_CHANNEL', `${name} is a heartbeat, which takes no messages`)
+    if (kind === 'heartbeat') throw new CodedError('E_NO_CHANNEL', `${name} is a heartbeat, which accepts no messages`)
     for (const recipient of recipients) await this.queue.add(this.#envelope(name, { ...message, ...recipient }))
   }
 

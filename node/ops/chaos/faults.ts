@@ -18,7 +18,7 @@ export interface Fault {
 export function faultOf(node: NodeContext, kind: FaultKind, byMs: number | undefined): Fault {
   const { network, clock, coherence, paths } = node
   if (byMs !== undefined && (kind === 'isolate' || kind === 'mute'))
-    throw new CodedError('E_INVALID_INPUT', `the fault ${kind} has no size`)
+    throw new CodedError('E_INVALID_INPUT', `the fault ${kind} takes no size`)
   switch (kind) {
     case 'delay': {
       const ms = checkedDelay(byMs ?? 200)

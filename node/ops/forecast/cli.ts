@@ -29,10 +29,10 @@ export const register: Register = (program, io) => {
     .option('--readings', 'use the kept readings of a signal, and start after the last one')
   recordingFlags(command).action(async (what: string | undefined, { for: forSeconds, readings, ...ofFile }: Flags) => {
     if (readings && Object.keys(ofFile).length > 0)
-      throw new CodedError('E_USAGE', '--readings does not go with the options for a file')
+      throw new CodedError('E_USAGE', '--readings cannot be combined with the options for a file')
     if (what === undefined) {
       if (forSeconds !== undefined || readings || Object.keys(ofFile).length > 0)
-        throw new CodedError('E_USAGE', 'say what to forecast')
+        throw new CodedError('E_USAGE', 'name a series or a file to forecast')
       return printSeries(io)
     }
     const forecast =

@@ -69,7 +69,7 @@ function shortHistory({ name, stepMs, values }: Subject, longest: number): Coded
   const silence = gap > 1 && readings > 0 ? `, and none in the last ${spanText(gap * stepMs)}` : ''
   const hint =
     longest > 0
-      ? `ask for at most ${spanText(longest * stepMs)}: a forecast reaches a third of the history, and ${MAX_HORIZON} steps`
+      ? `ask for at most ${spanText(longest * stepMs)}: a forecast can cover a third of the history’s length, and at most ${MAX_HORIZON} steps`
       : 'a forecast needs at least 12 readings, and recent ones'
   return new CodedError(
     'E_SHORT_HISTORY',

@@ -128,7 +128,7 @@ export async function releaseLease(source: Source, peer: string): ReturnType<Sta
 }
 
 function unknownNode(text: string): CodedError {
-  return new CodedError('E_MEMBER_UNKNOWN', `no node that is known here is named ${text}`, {
+  return new CodedError('E_MEMBER_UNKNOWN', `no known node is named ${text}`, {
     hint: '`kairos members` lists the cell, `kairos peers` all others',
   })
 }

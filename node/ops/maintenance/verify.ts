@@ -39,7 +39,7 @@ export function checkStatements(
     return { ...statement, key: signed.key }
   })
   if (opened.some((one) => one.mesh !== cidText(mesh) || !equalBytes(one.nonce, opened[0]!.nonce)))
-    throw invalidProof('its statements do not answer one question in this mesh')
+    throw invalidProof('its statements do not all answer the same request in this mesh')
   return operators.map(({ cell, members }) => {
     const own = opened.find((one) => one.cell === cell && members.some((key) => equalBytes(key, one.key)))
     if (own === undefined) throw invalidProof(`no member of cell ${cell} has signed it`)

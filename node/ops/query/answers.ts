@@ -10,7 +10,7 @@ import type { Asker, QueryAnswer } from '../../base/host/query-topic.ts'
 
 /** The checks read the disk, so questions that follow each other closely share one run. */
 const CHECKS_SHARED_MS = 1000
-const WITHHELD = 'only the owners of the nodes of its own cell are told the details'
+const WITHHELD = 'only the owners of nodes in the same cell can see the details'
 /** With this parameter, a node asks for no more than another operator is told. */
 export const BRIEF = 'brief'
 

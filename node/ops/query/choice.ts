@@ -58,7 +58,7 @@ export class Choice {
   requireMatches(): void {
     if (this.#unmatched.size === 0) return
     const missing = printable([...this.#unmatched].join(' or '))
-    throw new CodedError('E_PEER_ID_INVALID', `no node that is known here is called ${missing}`, {
+    throw new CodedError('E_PEER_ID_INVALID', `no known node is called ${missing}`, {
       hint: '`kairos peers` lists them',
     })
   }

@@ -152,9 +152,10 @@ async function cidMeant(client: Client, { what, cid = '' }: Params): Promise<str
 
 function refuseForeign(params: Params, { peer, sum }: Flags): void {
   const { what, all, cid, history, limit, after, from, allRows, columns, sort } = params
-  if (all && peer) throw usage('--all and --peer do not go together', 'ask some members, or the whole mesh')
-  if (sum && (columns ?? sort)) throw usage('a sum has no --columns and no --sort', 'leave out --sum to get a table')
-  if (allRows && limit) throw usage('--all-rows and --limit do not go together', 'ask for all rows, or for one page')
+  if (all && peer) throw usage('--all and --peer cannot be combined', 'ask some members, or the whole mesh')
+  if (sum && (columns ?? sort))
+    throw usage('--sum cannot be combined with --columns or --sort', 'leave out --sum to get a table')
+  if (allRows && limit) throw usage('--all-rows and --limit cannot be combined', 'ask for all rows, or for one page')
   if (what === 'block' && cid === undefined) throw usage('the topic block needs a CID', 'kairos query block CID[/path]')
   const given = { 'a CID': cid, '--history': history, '--limit': limit, '--after': after, '--from': from }
   const { params: names = [], cursor } = declaredTable('queries')[what] ?? {}
@@ -166,8 +167,8 @@ function refuseForeign(params: Params, { peer, sum }: Flags): void {
   const hint =
     own.length === 0
       ? `${what} takes only the flags that choose members and rows, such as --peer, --all, --cell and --where`
-      : `with ${what} go ${own.join(', ')}`
-  throw usage(`${foreign[0]} says nothing about ${what}`, hint)
+      : `the topic ${what} takes ${own.join(', ')}`
+  throw usage(`${foreign[0]} does not apply to the topic ${what}`, hint)
 }
 
 function usage(message: string, hint: string): CodedError {

@@ -64,7 +64,7 @@ export class Report {
     await head()
     if (this.#repeaters.size > 0)
       this.#cuts.push(
-        `A note stands only once. The same notes of ${someOf([...this.#repeaters])} are left out; --json lists all.`,
+        `Each note is shown only once. The same notes of ${someOf([...this.#repeaters])} are left out; --json lists all.`,
       )
     if (isSummed) {
       for (const { name } of this.#cutNodes()) sums!.markPartial(name)
@@ -100,7 +100,7 @@ export class Report {
 
   #note({ peerId, name, data, next }: QueryRow): void {
     if (next !== undefined)
-      return void this.#cuts.push(`More nodes follow; --after-node ${shellWord(next)} asks the next page.`)
+      return void this.#cuts.push(`More nodes follow; --after-node ${shellWord(next)} gets the next page.`)
     const node = this.#nodes.get(peerId) ?? { name: name || peerId, rows: 0 }
     this.#nodes.set(peerId, node)
     const cursor = cursorIn(data)

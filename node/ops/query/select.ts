@@ -64,7 +64,8 @@ export async function* selectAt(source: Source, name: string, selection: Selecti
 export function selectionIn(given: QueryParams): Selection {
   const what = String(given['topic']).replace(REVISED, '')
   const declared = declaredTable('queries')
-  if (!Object.hasOwn(declared, what)) throw new CodedError('E_QUERY_UNKNOWN', `this node answers no "${what}"`)
+  if (!Object.hasOwn(declared, what))
+    throw new CodedError('E_QUERY_UNKNOWN', `this node does not know the query "${what}"`)
   const texts = (prefix: string, length: number): string[] =>
     Array.from({ length }, (_, at) => given[`${prefix}${at}`]).filter((text) => typeof text === 'string')
   const params = Object.fromEntries(Object.entries(given).filter(([name]) => !/^(topic|where\d|label\d)$/.test(name)))

@@ -27,7 +27,7 @@ export function diagnoseCell(facts: RunningFacts, request: Request): Plan | unde
   const { cell } = facts
   if (cell === null) {
     if (request.backup !== undefined) throw refusal('only a full node can be restored', 'use an empty directory')
-    if (request.keep !== undefined) throw refusal('only a full node has a history of its cell', 'leave out --keep')
+    if (request.keep !== undefined) throw refusal('only a full node keeps a history of its cell', 'leave out --keep')
     return undefined
   }
   const answering = cell.members.find((one) => one.isConnected && one.status === 'active' && isAmong(request.lost, one))
@@ -71,7 +71,7 @@ function listPresentVoters(cell: CellFacts, { stolen }: Request): Member[] {
 function leaderAnswers(name: string): Error {
   return refusal(
     `the cell works, and ${name} leads it, so a restore would split it`,
-    'leave out --backup; `kairos restore` takes a cell back on purpose',
+    'leave out --backup; to return the cell to a backup on purpose, use `kairos restore`',
   )
 }
 

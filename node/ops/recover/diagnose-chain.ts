@@ -241,11 +241,14 @@ function adviseOnAbsent({ chain, refusals }: RunningFacts, apartFrom: readonly s
   if (away.length === 0) return []
   return [
     suggest`No node of ${someOf(away)} is connected, and every remaining operator must take part. ${giveUp([...(chain.underWay?.without ?? []), ...away])}.`,
-    sendLine('If such an operator has other machines now, it accepts the line of `kairos recover --line` from here.', {
-      on: 'cells',
-      names: away,
-      if: 'replaced',
-    }),
+    sendLine(
+      'If such an operator has moved to other machines, it must accept the line that `kairos recover --line` prints here.',
+      {
+        on: 'cells',
+        names: away,
+        if: 'replaced',
+      },
+    ),
   ]
 }
 
@@ -413,7 +416,11 @@ function acceptancePlan(facts: RunningFacts, request: Request): Plan {
     )
   if (wanted.length === 0 && !isBareOpen) return planOf({})
   const without = [...new Set(wanted.flatMap(({ change }) => (change.type === 'operator-remove' ? change.cell : [])))]
-  if (without.includes(self.cell)) throw refusal('the line says that this operator is gone', 'tell its sender')
+  if (without.includes(self.cell))
+    throw refusal(
+      'the recovery line says that this operator is gone',
+      'tell the sender of the line that this operator is still here',
+    )
   if (!isFollowUp) requireAbsent(chain, without)
   const asked = wanted.length === 0 ? 'the chain is recovered' : wanted.map(({ text }) => text).join(', and that ')
   const problems = [`The cell ${someOf(accept.map(({ cell }) => cell))} asks that ${asked}.`]

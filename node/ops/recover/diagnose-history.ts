@@ -36,7 +36,7 @@ export function choicePlan(facts: RunningFacts, cell: CellFacts, request: Reques
     if (named.length > 0 && named.every(({ status }) => status === 'revoked'))
       throw refusal(
         `this node has revoked ${keep}, which is final`,
-        'that node first takes another key, with `recover --new-key`',
+        'that node must first get a new key with `recover --new-key`',
       )
     const advice = suggest`Check the name, and start that node. If it runs, ${fetchLine('there', onNodes(keep))}. If it is gone for good, ${recoverWith(['--keep', facts.self.name], { if: 'chosen' })} keeps the history of this node.`
     return stuck(`No full node of this cell that is called ${keep} is connected.`, advice, 'wait')
@@ -46,7 +46,9 @@ export function choicePlan(facts: RunningFacts, cell: CellFacts, request: Reques
   return planOf({
     problems: [describeSplit(cell, open)],
     steps: [{ kind: 'keep', text: 'Keep the history of this node, and let it write again.' }],
-    advice: ['Other members of this history stay paused until you do the same there, or the other one has yielded.'],
+    advice: [
+      'Other members of this history stay paused until you do the same there, or until the other history has been given up.',
+    ],
   })
 }
 
@@ -86,7 +88,7 @@ function askForChoice({ self, chain }: RunningFacts, cell: CellFacts, rivals: re
   const other = recoverWith(['--keep', name], { if: 'chosen' })
   const revoke = recoverWith(['--stolen', name], { if: 'stolen' })
   const { text } =
-    suggest`To keep this history, run ${own} ${isLed ? '' : 'here, and then '}on ${namesIn(rivals)}. To keep the other, run ${other} here.${vote} Whoever yields keeps its differing pins, names and keys in an export. If that node is stolen, run ${revoke}.`
+    suggest`To keep this history, run ${own} ${isLed ? '' : 'here, and then '}on ${namesIn(rivals)}. To keep the other, run ${other} here.${vote} The node that gives its history up saves its differing pins, names and keys in an export. If that node is stolen, run ${revoke}.`
   // Both sides name the same usual choice: the later generation, and of two equal ones the accepted one.
   const yields = !isLed || (number === cell.generation && vote !== '' && chain.unaccepted === null ? false : isLater)
   return stuck(describeSplit(cell, rivals), { text, actions: [revoke, ...(yields ? [other, own] : [own, other])] })

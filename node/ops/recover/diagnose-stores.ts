@@ -35,7 +35,7 @@ export function newStoresPlan(
     gone.length > 0 &&
       `Give up the ${gone.length === 1 ? 'store' : 'stores'} ${gone.join(', ')}, so that the node goes on without that data.`,
     copies.length > 0 && `Continue with the earlier copy of ${copies.join(', ')}, and keep what it holds.`,
-    'If a drive is only not mounted, mount it instead.',
+    'If a drive is just not mounted, mount it instead.',
   ]
     .filter(Boolean)
     .join(' ')

@@ -58,8 +58,7 @@ export function trustPlan(facts: RunningFacts, request: Request): Plan | undefin
   return planOf({
     problems: ['The sender of the line is not connected, or the chain here lacks its cell.'],
     steps: senders.map(({ key: peerId, cell, addresses, checkpoint }): Step => {
-      const limit =
-        cell === facts.self.cell ? '' : ' On the line alone it gets only epochs, until the operators have voted.'
+      const limit = cell === facts.self.cell ? '' : ' Until the operators have voted, the node can only fetch epochs.'
       return {
         kind: 'trust',
         peerId,
@@ -85,7 +84,7 @@ function requireAcceptable(
   const revoked = chain.revoked.find((one) => one.cell === cell && keys.includes(one.peerId))
   if (revoked !== undefined) throw revokedKey(revoked.peerId)
   if (operator === undefined && terms.only === undefined)
-    throw refusal(`the line is from ${cell}, which is no operator`, '`kairos validators` lists the operators')
+    throw refusal(`the line is from ${cell}, which is not an operator`, '`kairos validators` lists the operators')
   // A sender that is admitted without its line needs no further flags.
   const restsOnLine = members.some((key) => !connected.includes(key) || awaitingVote.includes(key))
   if (!restsOnLine || !isOpen || cell === self.cell) return
@@ -105,8 +104,8 @@ function requireAcceptable(
 
 export function revokedKey(peerId: string): Error {
   return refusal(
-    `the key ${peerId} is revoked, and no line revives it`,
-    phrase('its operator runs `recover --new-key` on that node, and sends you the new line', {
+    `the key ${peerId} is revoked, and a recovery line cannot undo that`,
+    phrase('its operator must run `recover --new-key` on that node, and send you the new line', {
       ...NEW_KEY,
       ...onNodes(peerId),
     }),

@@ -99,7 +99,8 @@ function wishPlan(facts: RunningFacts, request: Request): Plan {
   if (request.wish === 'cancel') return cancelPlan(facts)
   if (request.wish === 'newKey') return newKeyPlan(facts.cell, facts)
   if (request.wish !== 'line') return exportPlan(facts, request)
-  if (facts.cell === null) throw refusal('only a full node has a line', 'other nodes join again with a new ticket')
+  if (facts.cell === null)
+    throw refusal('only a full node has a recovery line', 'other nodes join again with a new ticket')
   return planOf({ introduction: introduce(facts) })
 }
 

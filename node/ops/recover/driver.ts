@@ -98,7 +98,7 @@ async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report)
     Object.assign(report, plan, { advice: [...advice, ...plan.advice] })
     if (plan.steps.length === 0 || dryRun === true) return
     if (earlier.length >= MAX_PLANS || earlier.some((steps) => isDeepStrictEqual(steps, plan.steps)))
-      throw refusal('the steps have not ended the problem', 'run `kairos doctor`, and then this command again')
+      throw refusal('the recovery steps did not solve the problem', 'run `kairos doctor`, and then this command again')
     if (io.flags.api !== undefined && plan.steps.some(needsDirectory))
       throw new CodedError('E_USAGE', 'this recovery changes the directory of the node, so it cannot use an API', {
         hint: 'run it on that machine, without --api and KAIROS_API',
@@ -224,12 +224,12 @@ function print(
     ),
     ...section(
       words === undefined
-        ? 'Other validators must agree. Their operators run this line on them:'
+        ? 'Other validators must agree. Their operators must run this line on those validators:'
         : 'An operator who cannot reach this node runs this line instead:',
       line === null ? [] : [`kairos recover --accept ${line}`],
     ),
     ...section(
-      'A node that does not admit this one does so after this line:',
+      'If another node refuses this one, run this line there:',
       introduction === null ? [] : [`kairos recover --accept ${introduction}`],
     ),
   ]

@@ -11,7 +11,8 @@ export function beginNewStores(io: Io, names: readonly string[]): Promise<(strin
   return atWorkplace(io, async ({ paths, env }) => {
     const survey = await loadSurvey(paths, env)
     const faults = findStoreFaults(survey).filter(({ name }) => names.includes(name))
-    if (faults.length < names.length) throw refusal('a store has come back meanwhile', 'run the command again')
+    if (faults.length < names.length)
+      throw refusal('a missing store has reappeared since the plan was made', 'run the command again')
     refuseStoreFaults(faults.filter(isImmovable))
     const kept: (string | undefined)[] = []
     for (const { path, state } of faults)

@@ -50,7 +50,7 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
   const stolen = named.filter((text) => !mayBeSelf || ![self?.name, self?.peerId].includes(text))
   const isSelfStolen = stolen.length < named.length
   if (flags.displace !== undefined && flags.accept === undefined)
-    throw new CodedError('E_USAGE', '--displace applies to a line', { hint: 'add --accept LINE' })
+    throw new CodedError('E_USAGE', '--displace needs a recovery line to accept', { hint: 'add --accept LINE' })
   if ('fault' in facts && facts.missing !== undefined && [...lost, ...stolen, ...(flags.accept ?? [])].length > 0)
     throw refusal(`this node does not start: ${facts.fault.message}`, hintOf(facts.fault)!)
   const hasNoNames = facts.cell === null && lost.length + stolen.length > 0

@@ -210,11 +210,15 @@ async function rejoin(
   const others = fellow
     ? suggest`${fellow}, run ${keepOn(fellow)} there, start it again, and then repeat this command`
     : suggest`the other members. If they have no quorum, run ${keep({ on: 'fellow', if: 'chosen' })} on one of them with its own name, and then this command again`
-  throw new CodedError('E_NO_QUORUM', 'no leader of the cell has answered, so this node has its stores back', {
-    hint: isUnreadable
-      ? suggest`the state of the cell is unreadable here. Start ${others}. If no member has the state, ${backup}`
-      : suggest`start ${others}. A member that was restored from a backup refuses this node until you run \`kairos share confirm\` there. If all voters are lost, name them with --lost, ${phrase('continue from this node with --keep and its name', keep({ if: 'last' }))}, or ${backup}`,
-  })
+  throw new CodedError(
+    'E_NO_QUORUM',
+    'no leader of the cell has answered, so this node has restored its previous stores',
+    {
+      hint: isUnreadable
+        ? suggest`the state of the cell is unreadable here. Start ${others}. If no member has the state, ${backup}`
+        : suggest`start ${others}. A member that was restored from a backup refuses this node until you run \`kairos share confirm\` there. If all voters are lost, name them with --lost, ${phrase('continue from this node with --keep and its name', keep({ if: 'last' }))}, or ${backup}`,
+    },
+  )
 }
 
 /**

@@ -54,7 +54,7 @@ function planExit(one: Unfinished, isSelf: boolean): Plan {
     return planOf({ advice: ['This cell is no longer an operator. `kairos doctor` prints the motion for its return.'] })
   if (kind === 'release') {
     const exits = suggest`If it was interrupted, repeat it, or withdraw it with ${command('member always-on', [peerId])}.`
-    return planOf({ advice: [suggest`A command has begun to take the vote of ${name}. ${exits}`] })
+    return planOf({ advice: [suggest`A command has begun to remove the vote of ${name}. ${exits}`] })
   }
   if (kind === 'drain') {
     const exits = suggest`To finish its departure, run ${command('leave', [], { ...onNodes(name), if: 'chosen' })} there. To keep it, run ${command('member undrain', [name])}.`

@@ -89,7 +89,7 @@ export async function replaceOld(
   if (dryRun) return plan
   const acceptsLoss = plan.losses !== null
   if (acceptsLoss && !acceptLoss)
-    throw new CodedError('E_REPLACEMENT_LOSS', `${row.name} does not answer, so what only it has would be lost`, {
+    throw new CodedError('E_REPLACEMENT_LOSS', `${row.name} does not answer, so data that only it has would be lost`, {
       hint: `start it, or run \`kairos member replace ${shellWord(row.name)}\` again, which lists the losses and asks`,
     })
   if (record !== undefined && row.successor !== null) {

@@ -15,7 +15,9 @@ export const replace = defineFeature({
   commands: () => import('./commands.ts'),
   errors: {
     E_REPLACEMENT_BEGUN: refused('The member takes part in a replacement whose successor has already joined.'),
-    E_REPLACEMENT_LOSS: refused('The member does not answer, and nobody has accepted the loss of what only it has.'),
+    E_REPLACEMENT_LOSS: refused(
+      'The member does not answer, and nobody has accepted the loss of data that only this member has.',
+    ),
     E_REPLACEMENT_UNKNOWN: refused('The member is not being replaced.', 404),
   },
   queries: {

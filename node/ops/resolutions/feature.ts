@@ -6,7 +6,7 @@ export const resolutions = defineFeature({
   name: 'resolutions',
   subcommands: { validator: () => import('./cli.ts') },
   errors: {
-    E_RESOLUTION_UNKNOWN: refused('No resolution of this name holds.', 404),
+    E_RESOLUTION_UNKNOWN: refused('No resolution of this name is in force.', 404),
     E_RESOLUTION_UNPROVED: refused('This node no longer has the state that proves the resolution.'),
   },
 })

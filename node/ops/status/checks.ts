@@ -107,7 +107,7 @@ async function quota({ content }: Parts): Promise<Finding> {
     'quota',
     shareOf(held) < QUOTA_WARNING,
     `${used}, and pins hold ${Math.round(shareOf(held) * 100)} %`,
-    suggest`to raise content.quota_bytes, ${configure('content.quota_bytes', 'BYTES')}; or unpin something, and kairos repo stat shows what takes the space`,
+    suggest`to raise content.quota_bytes, ${configure('content.quota_bytes', 'BYTES')}; or unpin something; \`kairos repo stat\` shows what takes the space`,
   )
 }
 

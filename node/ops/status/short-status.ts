@@ -119,7 +119,14 @@ function describeRest(peers: MeshView['peers']): string[] {
   return more > 0 ? [`and ${counted(more, 'more node')}; \`kairos peers\` lists them`] : []
 }
 
-function describePins({ agreed, pinned, underWay, failed, isChecking, memory }: NonNullable<StatusDocument['pins']>): string {
+function describePins({
+  agreed,
+  pinned,
+  underWay,
+  failed,
+  isChecking,
+  memory,
+}: NonNullable<StatusDocument['pins']>): string {
   const open = [
     ...(underWay > 0 ? [`${underWay} on the way`] : []),
     ...(failed > 0 ? [`${failed} failed`] : []),

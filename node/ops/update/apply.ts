@@ -77,9 +77,10 @@ async function stageNewer(
     const version = await driver.stage(cid, view, signal, (signed, expires) => {
       expiresMs = expires
       onVersion?.(signed)
-      if (isOlder(signed, running.version)) throw refusal(`${signed} is older than ${running.version}, which runs`)
+      if (isOlder(signed, running.version))
+        throw refusal(`${signed} is older than the running version ${running.version}`)
       if (!isOlder(running.version, signed) && !mayRepeat)
-        throw refusal(`it is not newer than ${running.version}, which runs`)
+        throw refusal(`it is not newer than the running version ${running.version}`)
       begin(view, { cid, version: signed }, terms)
     })
     return { cid, version, expiresMs }
@@ -87,7 +88,7 @@ async function stageNewer(
     const { version = 0 } = (await trust.newest()) ?? {}
     if (version <= before || !(error instanceof CodedError)) throw error
     throw new CodedError(error.code, error.message, {
-      hint: `nothing was installed, but version ${version} of the root is trusted from now on, and replaced keys are refused`,
+      hint: `nothing was installed, but this node now trusts version ${version} of the root, and refuses the keys that it replaced`,
       cause: error,
     })
   } finally {

@@ -69,9 +69,13 @@ function waitingForPeople(rollout: UpdateDocument['rollout']): string[] {
 function requireReturned({ rollout }: UpdateDocument): void {
   const names = waitingForPeople(rollout).join(', ')
   if (names !== '')
-    throw new CodedError('E_UPDATE_BY_HAND', `the release still runs on ${names}, where a start needs a passphrase`, {
-      hint: 'restart each of these nodes by hand, after `kairos stable --without NODE --wait`',
-    })
+    throw new CodedError(
+      'E_UPDATE_BY_HAND',
+      `the release still runs on ${names}, because a restart there needs a passphrase`,
+      {
+        hint: 'restart each of these nodes by hand, after `kairos stable --without NODE --wait`',
+      },
+    )
 }
 
 function registerTrust(update: Command, io: Io): void {

@@ -17,7 +17,7 @@ export const update = defineFeature({
     E_UPDATE_SPACE: io('The disk has too little room for the release.'),
     E_UPDATE_RELEASE: refused('The release is expired, older, altered, incomplete or signed by too few keys.'),
     E_UPDATE_BY_HAND: refused('The node cannot update itself, for example in a container.'),
-    E_UPDATE_STATE: refused('The state of the update does not allow this step.'),
+    E_UPDATE_STATE: refused('The update is not in a state that allows this step.'),
     E_UPDATE_CHANGED: refused('Another member changed the state of the update first.'),
     E_UPDATE_HALTED: refused('The update has halted or was rolled back.'),
     E_UPDATE_TRIAL: refused('A release on trial must not migrate data.'),

@@ -13,7 +13,7 @@ export function readRoot(text: string): { root: Root; anchor: Anchor } {
   } catch (error) {
     const why = error instanceof SyntaxError ? 'it is not JSON' : messageOf(error)
     throw new CodedError('E_UPDATE_ROOT', `the file is not a root of trust: ${why}`, {
-      hint: 'name the root.json of whoever makes your releases',
+      hint: 'give the root.json that the maker of your releases provides',
     })
   }
 }

@@ -197,7 +197,7 @@ function checksOf({ node, board, driver }: Updates, follower: Follower): Finding
     )
   if (confirmed !== undefined && isOlder(version, confirmed.version))
     return finding(
-      `this node runs ${version}, and its cell ${confirmed.version}`,
+      `this node runs ${version}, but its cell runs ${confirmed.version}`,
       `run \`kairos update apply ${confirmed.cid}\``,
     )
   if (follower.note !== null)

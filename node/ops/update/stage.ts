@@ -141,9 +141,13 @@ async function requireRoom(directory: string, bytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(directory)
   const [free, needed] = [bavail * bsize, bytes + RESERVE_BYTES]
   if (free < needed)
-    throw new CodedError('E_UPDATE_SPACE', `the release needs ${humanSize(needed)}, and ${humanSize(free)} are free`, {
-      hint: 'make room on the disk of the node’s directory',
-    })
+    throw new CodedError(
+      'E_UPDATE_SPACE',
+      `the release needs ${humanSize(needed)}, but only ${humanSize(free)} are free`,
+      {
+        hint: 'make room on the disk of the node’s directory',
+      },
+    )
 }
 
 async function* atMost(chunks: AsyncIterable<Uint8Array>, maxBytes: number): AsyncIterable<Uint8Array> {

@@ -65,7 +65,8 @@ export async function verifyRelease(init: VerifyInit): Promise<Verified> {
   const { root } = readRoot(await readFile(trusted, 'utf8'))
   const prefix = root.consistentSnapshot ? `${Object.values(info.hashes)[0]}.` : ''
   const expiresMs = Date.parse(editionOf(await readFile(join(metadataDir, 'timestamp.json')))!.expires)
-  if (Math.min(expiresMs, Date.parse(root.expires)) <= now) throw refusal('it has expired, or its root has')
+  if (Math.min(expiresMs, Date.parse(root.expires)) <= now)
+    throw refusal('the release or its root of trust has expired')
   return { version, expiresMs, length: info.length, content: () => checked(read(`targets/${prefix}${target}`), info) }
 }
 

@@ -42,10 +42,10 @@ export function glyphIn(bytes: Uint8Array): Glyph {
     throw invalid([issue?.path.join('.'), issue?.message].filter(Boolean).join(' '))
   }
   // Only the canonical encoding is accepted, so that signer and verifier work on the same bytes.
-  if (!equals(encode(parsed.data), bytes)) throw invalid('its fields are not encoded as the schema has them')
+  if (!equals(encode(parsed.data), bytes)) throw invalid('its fields are not encoded as the schema requires')
   const { author } = parsed.data
   if (isSigned(parsed.data)) return parsed.data
-  throw new CodedError('E_GLYPH_SIGNATURE', `the glyph is not what its author ${author} has signed`)
+  throw new CodedError('E_GLYPH_SIGNATURE', `the glyph does not match the signature of its author ${author}`)
 }
 
 /**

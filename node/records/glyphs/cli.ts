@@ -72,7 +72,7 @@ async function addAll(io: Io, paths: string[]): Promise<void> {
     }
   }
   if (failed.length === 0) return
-  throw new CodedError(codeOf(failed[0]), `${failed.length} of ${files.length} were refused, the others are added`, {
+  throw new CodedError(codeOf(failed[0]), `${failed.length} of ${files.length} were refused; the others were added`, {
     hint: failed[0] instanceof CodedError ? failed[0].hint : undefined,
   })
 }

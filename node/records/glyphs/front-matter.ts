@@ -10,8 +10,8 @@ export const NO_CID = 'bafkqaaa'
 
 const FENCE = /^---[ \t]*$/
 const END = /^(---|\.\.\.)[ \t]*$/
-const HINT = 'a glyph is a file with its fields between two lines `---`, then its guidance in Markdown'
-const YAML_HINT = 'a field is a line such as `name: Box`; text with a colon or a sign in it needs quotes'
+const HINT = 'a glyph file has its fields between two `---` lines, followed by its guidance in Markdown'
+const YAML_HINT = 'a field is a line such as `name: Box`; text with a colon or another special character needs quotes'
 /** Text that is copied from web pages contains no-break spaces. */
 const HARD_SPACE = /^([ \u00a0-]*\w+:)\u00a0/gm
 
@@ -44,7 +44,7 @@ export function parseGlyph(text: string, file: string): GlyphDraft {
   const { values, lines } = fieldsOf(parts, file)
   const guidance = guidanceOf(parts, file)
   if (guidance !== '' && lines.has('guidance'))
-    throw invalid(`${file}:${lines.get('guidance')}: there is guidance here, and below the fields`)
+    throw invalid(`${file}:${lines.get('guidance')}: the guidance is given twice, in this field and below the fields`)
   const given = guidance === '' ? values : { ...values, guidance }
   const parsed = glyphDraft.safeParse(given)
   if (parsed.success) return parsed.data
@@ -84,7 +84,7 @@ function partsOf(lines: readonly string[], file: string): Parts {
   }
   if (!FENCE.test(start)) throw invalid(`${file}:${first + 1}: it does not begin with a line \`---\``)
   const end = lines.findIndex((line, index) => index > first && END.test(line))
-  if (end < 0) throw invalid(`${file}:${first + 1}: the fields that begin here have no end: a second line \`---\``)
+  if (end < 0) throw invalid(`${file}:${first + 1}: the fields that begin here lack the closing line \`---\``)
   return {
     fields: lines.slice(first + 1, end).join('\n'),
     above: first + 1,
@@ -113,12 +113,15 @@ function fieldsOf({ fields, above }: Parts, file: string): Fields {
   if (comment >= 0)
     throw invalid(
       `${file}:${above + comment + 1}: # would begin a comment`,
-      'put the text in quotes; a comment has a space behind its #',
+      'put the text in quotes; if you mean a comment, put a space after the #',
     )
   if (!isMap<Node, Node | null>(yaml.contents)) throw invalid(`${file}:${above + 1}: there are no fields`)
   visit(yaml, {
     Alias(_key, { range, source }) {
-      throw invalid(`${file}:${lineAt(range?.[0] ?? 0)}: *${source} stands for something else: write that`, YAML_HINT)
+      throw invalid(
+        `${file}:${lineAt(range?.[0] ?? 0)}: the YAML alias *${source} is not supported; write out its value`,
+        YAML_HINT,
+      )
     },
   })
   const lines = new Map<string, number>()
@@ -127,7 +130,7 @@ function fieldsOf({ fields, above }: Parts, file: string): Fields {
     const written = textOf(key) ?? ''
     const name = KNOWN.has(written.toLowerCase()) ? written.toLowerCase() : written
     const line = lineAt(key.range?.[0] ?? 0)
-    if (lines.has(name)) throw invalid(`${file}:${line}: ${name} is there twice`)
+    if (lines.has(name)) throw invalid(`${file}:${line}: ${name} appears twice`)
     if (value === null || (KNOWN.has(name) && isEmpty(value))) continue
     lines.set(name, line)
     const read = KNOWN.has(name) ? (READERS[name]?.(value) ?? textOf(value)) : undefined

@@ -47,7 +47,8 @@ type AddFile = (name: string, content: AsyncIterable<Uint8Array>) => Promise<str
  */
 export async function readGlyph(file: string, add: AddFile): Promise<GlyphDraft> {
   const { size } = await stat(file)
-  if (size > MAX_FILE_BYTES) throw invalid(`${file}: it has ${size} bytes, a glyph has at most ${MAX_FILE_BYTES}`)
+  if (size > MAX_FILE_BYTES)
+    throw invalid(`${file}: it has ${size} bytes, but a glyph may have at most ${MAX_FILE_BYTES}`)
   const draft = parseGlyph(await readText(file, 'E_GLYPH_FILE'), file)
   if (draft.media === undefined) return draft
   const places = await Promise.all(draft.media.map(({ name, cid }) => placeOf(file, name, cid !== NO_CID)))
@@ -59,7 +60,7 @@ export async function readGlyph(file: string, add: AddFile): Promise<GlyphDraft>
     if (entry.cid !== NO_CID && entry.cid !== cid)
       throw invalid(
         `${file}: ${entry.name} is not the file that the glyph names by its CID`,
-        'remove that cid to take the file',
+        'remove the cid field to use the file as it is now',
       )
     media.push({ ...entry, name: entry.name.normalize(), cid })
   }
@@ -81,9 +82,9 @@ async function placeOf(file: string, name: string, hasCid: boolean): Promise<str
   } catch (error) {
     if (!isMissing(error)) throw error
     if (hasCid) return undefined
-    throw invalid(`${file}: there is no ${name} beside it`)
+    throw invalid(`${file}: its directory has no file ${name}`)
   }
-  throw invalid(`${file}: ${basename(place)} beside it is no regular file`)
+  throw invalid(`${file}: ${basename(place)} is not a regular file`)
 }
 
 function invalid(message: string, hint?: string): CodedError {

@@ -44,8 +44,8 @@ function isStoredCid(text: string): boolean {
 const oneLine = (max: number) =>
   lineOfText(max).regex(/\S/, 'is empty').describe(`one line of text, up to ${max} characters`)
 const seconds = z.number().min(0).max(120)
-const cid = z.string().refine(isStoredCid, 'is no CID as `kairos add` prints it')
-const media = z.looseObject({ name: lineOfText(200).refine(isPlainName, 'is no plain file name'), cid })
+const cid = z.string().refine(isStoredCid, 'is not a CID in the form that `kairos add` prints')
+const media = z.looseObject({ name: lineOfText(200).refine(isPlainName, 'is not a plain file name'), cid })
 
 /** The fields that the author writes. Their descriptions appear in the API and in errors. */
 const written = {
@@ -56,7 +56,7 @@ const written = {
     .min(1)
     .max(MAX_GUIDANCE)
     .refine((text) => text.isWellFormed() && controlAt(text) < 0, 'holds a control character')
-    .refine((text) => tidied(text) === text, 'begins or ends with a blank line, or has the line ends of Windows')
+    .refine((text) => tidied(text) === text, 'begins or ends with a blank line, or has Windows line endings')
     .describe(`Markdown, up to ${MAX_GUIDANCE} characters`),
   harmony: oneLine(64).exactOptional(),
   frequency: z.number().positive().max(100_000).exactOptional().describe('hertz, such as 110 or 0.1'),
@@ -73,7 +73,7 @@ const written = {
   media: z
     .array(media)
     .max(MAX_MEDIA)
-    .refine((all) => new Set(all.map(({ name }) => name.toLowerCase())).size === all.length, 'has one name twice')
+    .refine((all) => new Set(all.map(({ name }) => name.toLowerCase())).size === all.length, 'lists a name twice')
     .exactOptional()
     .describe('names of files beside this one'),
 }
@@ -126,7 +126,7 @@ export const glyphDraft = z
   .refine(...noUnknown)
   .refine(({ author, signature }) => (author === undefined) === (signature === undefined), {
     path: ['author'],
-    error: 'is the node that signs, and comes with its signature: leave it out, or name people in the guidance',
+    error: 'is set by the node that signs the glyph; leave it out, and name people in the guidance instead',
   })
   .meta({ id: 'GlyphDraft' })
 export type GlyphDraft = z.output<typeof glyphDraft>

@@ -88,7 +88,8 @@ export class Glyphs {
     const { version } = await this.read(CID.parse(before.cid), signal)
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, version + 1, before.cid)
     return this.#keep(glyph, signal, async (cid) => {
-      if (cid === before.cid) throw new CodedError('E_INVALID_INPUT', `${before.name} is that already: nothing changed`)
+      if (cid === before.cid)
+        throw new CodedError('E_INVALID_INPUT', `${before.name} already has this content, so nothing changed`)
       // Only the glyph's claim moves. A pin that only the owner claims lists no claims.
       const which = before.claims?.some(({ kind }) => kind === 'glyph') === true ? { claim: 'glyph' as const } : {}
       await pins.update(before.cid, cid, { keep: true, ...which }, signal)
@@ -156,7 +157,8 @@ export class Glyphs {
 
   /** The mesh may read all that a glyph links to, and the file of a glyph can name any CID. */
   #checkLinks(root: CID, signal: AbortSignal): Promise<void> {
-    const hint = (link: CID): string => `if the mesh may read that, run \`kairos pin add ${link} --share mesh\` first`
+    const hint = (link: CID): string =>
+      `if the mesh may read the linked content, run \`kairos pin add ${link} --share mesh\` first`
     return requireNoPrivateLink(this.#node, { root, audience: MESH, hint }, signal)
   }
 

@@ -65,7 +65,7 @@ async function post(url: string, request: AddCheckpoint, stopped: AbortSignal) {
     return { status: answer.statusCode ?? 0, type, text: await beginningOf(answer) }
   } catch (error) {
     throw new CodedError('E_JOURNAL_WITNESS_AWAY', `it does not answer at ${url}: ${reasonOf(error)}`, {
-      hint: 'see whether journal.witnesses has the right URL, and whether this machine can reach it',
+      hint: 'check that journal.witnesses has the right URL, and that this machine can reach it',
       cause: error,
     })
   }
@@ -77,9 +77,13 @@ async function beginningOf(answer: IncomingMessage): Promise<string> {
 
 function refusal(status: number, { checkpoint }: AddCheckpoint): CodedError {
   if (status === 409 || status === 422)
-    return new CodedError('E_JOURNAL_OTHER_PAST', `it refuses the head as one of another past (status ${status})`, {
-      hint: OTHER_PAST_HINT,
-    })
+    return new CodedError(
+      'E_JOURNAL_OTHER_PAST',
+      `it refuses the head, because the head conflicts with the history that it knows (status ${status})`,
+      {
+        hint: OTHER_PAST_HINT,
+      },
+    )
   const key = formatVerifierKey(keyOfOrigin(checkpoint.origin, 'plain')!)
   const [what, hint] =
     status === 403 || status === 404

@@ -28,16 +28,16 @@ export function checkProof(text: string, file: string): Checked {
       hint: 'create the proof again: `kairos journal prove INDEX -o FILE`',
     })
   }
-  const parsed = parseProof(text) ?? fail('this is no proof of an entry of a journal, or it was cut')
+  const parsed = parseProof(text) ?? fail('the file is not a proof of a journal entry, or it is truncated')
   const { checkpoint, index, proof, extra } = parsed
-  const origin = parseOrigin(checkpoint.origin) ?? fail(`the log ${checkpoint.origin} is no journal of Kairos`)
+  const origin = parseOrigin(checkpoint.origin) ?? fail(`the log ${checkpoint.origin} is not a Kairos journal`)
   const key = keyOfOrigin(checkpoint.origin, 'plain')!
   const word = wordOf(checkpoint.note, key)
   if (word === undefined) fail('the journal’s own signature is missing')
   if (word === false) fail('the head of the journal was changed: its signature is not valid')
   const entry = extra ?? fail('the entry itself is missing')
   if (!isIncluded({ leaf: leafHash(entry), index, proof }, checkpoint))
-    fail(`entry ${index} is not the one that the journal has there: it was changed, or stands elsewhere`)
+    fail(`entry ${index} does not match the journal at that index: it was changed or moved`)
   const ofMesh = checkpoint.note.signatures.flatMap(({ name }) => {
     const { peerId, meshId } = parseOrigin(name) ?? {}
     const isOther = meshId === origin.meshId && peerId !== origin.peerId

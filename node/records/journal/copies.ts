@@ -361,7 +361,7 @@ export class JournalCopies {
       // Entries are pruned to their hashes only in whole bundles.
       const isWhole = hashes.length === 0 || (from + hashes.length) % TILE_WIDTH === 0
       if (come === 0 || come > count || !isWhole)
-        throw new CodedError('E_JOURNAL_LIE', `entry ${from} did not come, though the head has it`)
+        throw new CodedError('E_JOURNAL_LIE', `the peer did not send entry ${from}, although its head includes it`)
       const last = (): number => added.at(-1)?.summary.to ?? store.lastTime
       for (const hash of hashes) added.push(readyPruned(hash, last()))
       for (const bytes of answer.entries) added.push(readyAsIs(bytes, last()))
@@ -424,7 +424,7 @@ export class JournalCopies {
     followed.contradictedAt = (this.#init.now ?? machineTime)()
     await this.#keep(head.origin, followed)
     const name = nameOf(followed.peerId)
-    log.error('a journal was rewritten: two heads that its node signed do not fit', { name, peer: peer.toString() })
+    log.error('a journal was rewritten: its node signed two conflicting heads', { name, peer: peer.toString() })
     const { size } = checkedHead(followed)
     say({ kind: 'event', type: 'journal.conflict', data: { peer: followed.peerId, name, size } })
     await this.#tellKnown(peer, followed)

@@ -132,5 +132,8 @@ export class Cosignatures {
 }
 
 function refused(): CodedError {
-  return new CodedError('E_JOURNAL_COSIGNATURE', 'the signature is not one of the witness on a head of this journal')
+  return new CodedError(
+    'E_JOURNAL_COSIGNATURE',
+    'the signature is not the witness’s signature on a head of this journal',
+  )
 }

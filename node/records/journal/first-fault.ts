@@ -20,7 +20,7 @@ export async function firstFault(
     const right = await hashes.tile(0, index)
     if (entries === undefined && right !== undefined && !isKept && width === TILE_WIDTH) continue
     isKept = true
-    if (entries === undefined) return `the entries from ${first} on are missing, and the head has ${head.size}`
+    if (entries === undefined) return `the entries from ${first} on are missing, although the head has ${head.size}`
     if (entries === false) return `the entries from ${first} on cannot be read: their file was changed`
     const leaves = entries.map(leafHash)
     if (right === undefined) {

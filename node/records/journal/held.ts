@@ -30,7 +30,7 @@ export class HeldJournals {
     const members = [self, ...this.#members.members()]
     const found = peerIdNamed(members, text) ?? peerIdNamed(await this.#followed(), text)
     if (found !== undefined) return found
-    throw new CodedError('E_MEMBER_UNKNOWN', `no node that is known here is called ${text}`, {
+    throw new CodedError('E_MEMBER_UNKNOWN', `no known node is called ${text}`, {
       hint: '`kairos peers` lists the nodes of the mesh',
     })
   }

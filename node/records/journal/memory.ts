@@ -58,7 +58,7 @@ export interface Placed {
 
 export function refuseFuture(time: number, now: number): void {
   if (time <= now + SKEW_MS) return
-  throw new CodedError('E_JOURNAL_EMPTY', `${iso(time)} lies ahead: the node’s time is ${iso(now)}`, {
+  throw new CodedError('E_JOURNAL_EMPTY', `${iso(time)} is in the future; the node’s time is ${iso(now)}`, {
     hint: 'give a past time; `kairos memory now` shows the present',
   })
 }

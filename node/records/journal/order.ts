@@ -100,9 +100,13 @@ async function placeOf(held: HeldJournals, text: string): Promise<Place> {
   const { store } = source
   const [bytes] = index < store.size ? await store.read(index) : []
   if (bytes === undefined)
-    throw new CodedError('E_JOURNAL_EMPTY', `there is no entry ${index}: of that journal ${store.size} are here`, {
-      hint: '`kairos journal ls --peer NODE` lists them; a copy has new ones after some seconds',
-    })
+    throw new CodedError(
+      'E_JOURNAL_EMPTY',
+      `there is no entry ${index}: this node has ${store.size} entries of that journal`,
+      {
+        hint: '`kairos journal ls --peer NODE` lists them; a copy gets new entries after a few seconds',
+      },
+    )
   return { peerId, origin: await originOfSource(source), store, index, time: readEntry(bytes).t }
 }
 
@@ -148,7 +152,7 @@ class Search {
   /** @throws {CodedError} E_JOURNAL_LONG if the search stopped at its read limit */
   requireWhole(): void {
     if (this.#left > 0) return
-    throw new CodedError('E_JOURNAL_LONG', `${MAX_READ} entries were read, and none of them decides it`, {
+    throw new CodedError('E_JOURNAL_LONG', `the order is still unknown after reading ${MAX_READ} entries`, {
       hint: 'compare entries that are closer in time',
     })
   }

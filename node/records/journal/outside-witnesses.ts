@@ -173,7 +173,7 @@ export class OutsideWitnesses {
       witness.old = size
       return
     }
-    throw new CodedError('E_JOURNAL_UNSIGNED', 'it names another size each time that it is asked', {
+    throw new CodedError('E_JOURNAL_UNSIGNED', 'it reports a different size each time that it is asked', {
       hint: 'ask its operator: another node may be continuing this journal',
     })
   }

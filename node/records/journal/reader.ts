@@ -115,7 +115,7 @@ function filterOf(kind: string | undefined): (bytes: Uint8Array) => boolean {
 function requireSoon(passed: number, at: number, signal: AbortSignal | undefined): void {
   signal?.throwIfAborted()
   if (passed <= MAX_READ) return
-  throw new CodedError('E_JOURNAL_LONG', `${MAX_READ} entries were read, up to entry ${at}, and that is not all`, {
+  throw new CodedError('E_JOURNAL_LONG', `the request reached its limit of ${MAX_READ} entries at entry ${at}`, {
     hint: 'request a shorter range with --from TIME and --to TIME',
   })
 }
@@ -188,7 +188,7 @@ export async function prove(journal: Journal, index: number, { size, signatures 
   if (entry === undefined)
     throw new CodedError(
       'E_JOURNAL_EMPTY',
-      `entry ${index} is not kept any more: the first that is has ${store.first}`,
+      `entry ${index} is no longer kept; the oldest kept entry is ${store.first}`,
       {
         hint: 'journal.keep_s and journal.max_bytes say how long entries are kept',
       },

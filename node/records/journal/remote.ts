@@ -83,9 +83,13 @@ export class RemoteJournal implements ReadableJournal {
   /** The sums of a long past lie with the copies. */
   // oxlint-disable-next-line require-yield
   async *summaries(): ReturnType<JournalStore['summaries']> {
-    throw new CodedError('E_JOURNAL_LONG', 'this node has no copy of that journal, and so much of it is not fetched', {
-      hint: 'ask for a shorter time, or ask a node that has a copy: a full node or a witness of its cell',
-    })
+    throw new CodedError(
+      'E_JOURNAL_LONG',
+      'this node has no copy of that journal, and the range is too large to fetch',
+      {
+        hint: 'ask for a shorter time, or ask a node that has a copy: a full node or a witness of its cell',
+      },
+    )
   }
 
   async #ask(from: number, count: number): Promise<readonly Uint8Array[]> {

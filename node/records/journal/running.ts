@@ -359,7 +359,7 @@ export class RunningJournal {
         : [
             bad(
               'witness',
-              `a journal of ${names} was rewritten: two heads that its node signed do not fit`,
+              `a journal of ${names} was rewritten: its node signed two conflicting heads`,
               'ask its operator: the node was restored from an older copy, or its journal was changed; kairos witness ls --json shows both heads',
             ),
           ]),

@@ -37,7 +37,7 @@ export async function verifyLog(read: ReadFile, name: string, older?: Older): Pr
   const fail: Fail = (what, hint) => {
     throw new CodedError('E_JOURNAL_TAMPERED', `${name}: ${what}`, hint === undefined ? {} : { hint })
   }
-  const head = (await readHead(read)) ?? fail('its checkpoint is none, or was cut')
+  const head = (await readHead(read)) ?? fail('its checkpoint is not valid, or is truncated')
   requireSigned(head, 'the head', fail)
   if (older !== undefined) requireFollows(head, older.head, fail)
   const found = await readEntries(read, head, older?.head.size ?? 0)
@@ -56,7 +56,7 @@ function isoOf(time: number | undefined): string | null {
 }
 
 function requireSigned({ origin, note }: Checkpoint, what: string, fail: Fail): void {
-  const key = keyOfOrigin(origin, 'plain') ?? fail(`the log ${origin} is no journal of Kairos`)
+  const key = keyOfOrigin(origin, 'plain') ?? fail(`the log ${origin} is not a Kairos journal`)
   const word = wordOf(note, key)
   if (word === undefined) fail(`${what} is not signed by the journal’s node`)
   if (word === false) fail(`${what} was changed: its signature is not valid`)
@@ -74,7 +74,8 @@ async function failRewritten(read: ReadFile, head: Checkpoint, older: Older, fai
     older.head.size === head.size
       ? `its node signed two histories of ${head.size} entries`
       : `it was rewritten: its first ${older.head.size} entries are not those that its node signed before`
-  if (older.read === undefined) return fail(what, 'a whole older copy tells which entry was changed: --since DIR')
+  if (older.read === undefined)
+    return fail(what, 'to find the changed entry, compare with a complete older copy: --since DIR')
   return fail(`${what}; ${await firstFault(read, head, { ...older, read: older.read })}`)
 }
 

@@ -29,7 +29,7 @@ export function verifyProof(text: string, file: string, keys: readonly string[] 
     const witness = parseVerifierKey(text)
     if (witness?.kind !== 'timed')
       throw new CodedError('E_USAGE', `${text} is not the verifier key of a witness`, {
-        hint: 'give it as its operator does, such as witness.example/w+1a2b3c4d+BBk…',
+        hint: 'give the key as the witness’s operator publishes it, such as witness.example/w+1a2b3c4d+BBk…',
       })
     if (!wordOf(checkpoint.note, witness))
       throw new CodedError(

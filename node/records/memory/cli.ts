@@ -34,7 +34,9 @@ export const register: Register = (program, io) => {
     .action(async (given: number | string | undefined, { peer }: { peer?: string }) => {
       const moment = given ?? timeArgument('now')
       if (typeof moment === 'string' && peer !== undefined)
-        throw new CodedError('E_USAGE', 'a CID names its nodes itself', { hint: 'leave out --peer' })
+        throw new CodedError('E_USAGE', '--peer does not apply to a CID, which already determines its nodes', {
+          hint: 'leave out --peer',
+        })
       if (typeof moment === 'string') return read(io, moment, {})
       const document = await createClient(io).ask(showMemory, { time: moment, peer })
       await io.document(document, () => formatState(document))

@@ -35,7 +35,7 @@ export interface KeyChange {
 /** A new key never ends an earlier one, which may lie in a safe. @returns all recipients, beginning with the first */
 export function planKeys(had: readonly string[], { recipient, revokeOthers }: KeyChange): readonly string[] {
   if (revokeOthers && !recipient)
-    throw new CodedError('E_MEMORY_KEY', 'name the key that is to stay', { hint: 'add --key-file FILE' })
+    throw new CodedError('E_MEMORY_KEY', 'name the recovery key to keep', { hint: 'add --key-file FILE' })
   if (revokeOthers) return [recipient!]
   if (!recipient || had.includes(recipient)) return had
   if (had.length <= MAX_FURTHER_KEYS) return [...had, recipient]

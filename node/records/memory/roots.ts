@@ -49,7 +49,7 @@ export async function readBlock(cid: CID, get: Get): Promise<ReturnType<typeof b
   const bytes = cid.code === dagCbor.code ? await get(cid) : new Uint8Array()
   const block = orUndefined(() => blockCodec.decode(bytes))
   if (block !== undefined) return block
-  throw new CodedError('E_MEMORY_FORMAT', `${cid} is no memory that this release can read`, {
+  throw new CodedError('E_MEMORY_FORMAT', `${cid} is not a memory that this release can read`, {
     hint: '`kairos memory snapshot` and `kairos memory ls` print CIDs of memory',
   })
 }

@@ -101,7 +101,7 @@ async function keep(
   await node.cellState!.read()
   const before = readSettings(node)
   if (given.recipient && !orUndefined(() => encrypt(new Uint8Array(), [Buffer.from(given.recipient!, 'hex')])))
-    throw new CodedError('E_PARAMETER', 'recipient: this is no usable X25519 key')
+    throw new CodedError('E_PARAMETER', 'recipient: this is not a usable X25519 key')
   if (hosts?.length && !(given.recipient ?? before?.recipient))
     throw new CodedError('E_MEMORY_KEY', 'a copy at a host can be found only with a recovery key', {
       hint: 'add --key-file FILE',

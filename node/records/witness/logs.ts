@@ -132,7 +132,7 @@ export class WitnessedLogs {
     const words = this.#init.keys.get(origin)!.map((key) => wordOf(note, key))
     if (words.includes(false) || !words.some(Boolean))
       raise('E_WITNESS_SIGNATURE', `the checkpoint is not signed by a key of ${origin} that is known here`)
-    if (old > size) raise('E_WITNESS_REQUEST', `the old size ${old} is over that of the checkpoint, ${size}`)
+    if (old > size) raise('E_WITNESS_REQUEST', `the old size ${old} is larger than the size of the checkpoint, ${size}`)
     return known
   }
 
@@ -145,7 +145,7 @@ export class WitnessedLogs {
         known.kept = this.#keep(origin, known)
         this.#tell(known, 'rewritten', checkpoint)
       }
-      raise('E_WITNESS_REWRITTEN', `this is not the root that ${origin} had with ${size} entries`)
+      raise('E_WITNESS_REWRITTEN', `the root hash differs from the one that ${origin} had with ${size} entries`)
     }
     if (!isConsistent(known.head, checkpoint, proof))
       raise('E_WITNESS_PROOF', `the proof does not lead from ${known.head.size} entries to ${size}`)

@@ -44,7 +44,7 @@ function checkWindow(signal: SignalConfig, { name, window }: TransducerConfig): 
 
 function checkApi({ host, tls, insecure_listen: insecure }: Config['api']): void {
   if (scopeOfHost(host) === 'machine' || tls !== undefined || insecure) return
-  throw new CodedError('E_API_EXPOSED', `api.host ${host} can be reached by others, and there is no TLS`, {
+  throw new CodedError('E_API_EXPOSED', `api.host ${host} can be reached from other machines, and there is no TLS`, {
     hint: 'set api.tls.cert and api.tls.key, or api.host to 127.0.0.1, or allow it with api.insecure_listen (--insecure-listen)',
   })
 }
@@ -55,5 +55,5 @@ function checkReference({ reference, key }: Config['signal']): void {
     key === undefined
       ? 'set signal.key to 64 random hex digits'
       : 'set signal.reference to keyed, or leave signal.key out'
-  throw new CodedError('E_SIGNAL_CONFIG', 'signal.reference: keyed and signal.key go together', { hint })
+  throw new CodedError('E_SIGNAL_CONFIG', 'signal.reference: keyed and signal.key must be set together', { hint })
 }

@@ -7,7 +7,7 @@ export const ERRORS: ErrorTable = {
   E_WINDOW_TOO_SHORT: invalid('The window holds too few independent samples for a decision.'),
   E_WINDOW_UNDER_CYCLE: invalid('Raw samples need a window of at least one cycle.'),
   E_QUANTISE_RANGE: invalid('A value outside [-1, 1] cannot be represented as Q1.30.'),
-  E_KERNEL_LENGTH: invalid('An array is shorter than a kernel was asked to work on.'),
+  E_KERNEL_LENGTH: invalid('An array is shorter than the length that was passed to a kernel.'),
   E_KERNEL_RANGE: invalid('A parameter of a kernel is out of range.'),
   E_KERNEL_ARRAY: invalid('An array was freed, belongs to other kernels, has the wrong type, or was passed twice.'),
   E_KERNEL_MEMORY: failed('There is no memory for the arrays of a kernel.', 507),

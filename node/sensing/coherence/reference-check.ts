@@ -15,7 +15,7 @@ export function checkReference(node: Parts): Finding[] {
   return [
     warning(
       CHECK,
-      'the sites are compared with a fixed oscillator, so a rhythm that drifts is not signed as locked',
+      'the sites are compared with a fixed oscillator, so the chain does not report a drifting rhythm as locked',
       'every site needs a signal of `kairos signal add --chain` with the same rhythm; `kairos coherence` lists the sites',
     ),
   ]

@@ -5,7 +5,7 @@ export const ERRORS: ErrorTable = {
   E_READINGS_INVALID: invalid('Readings, their index or their signed root are not valid.'),
   E_READINGS_CHANGED: refused('The kept readings have changed meanwhile.'),
   E_READINGS_FULL: io('The backlog of a site, or its allowance in the cell, has no room for more readings.', 507),
-  E_READINGS_SERIES: invalid('A series is not valid, or its signal has as many series as it can have.'),
+  E_READINGS_SERIES: invalid('A series is not valid, or its signal has reached its limit of series.'),
   E_READINGS_EXPIRED: refused('Readings have expired, and their sums are too coarse for this step or erasure.'),
   E_READINGS_NONE: invalid('There are no kept readings of this site or in this span.', 404),
   E_READINGS_SPAN: invalid('The span of readings is empty, or too large for a proof.'),

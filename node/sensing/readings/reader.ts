@@ -148,7 +148,7 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
     const cached = this.#cache.get(cid)
     const bytes = cached ?? (await this.#calls.cell(cell, { op: 'block', cid }, signal))
     if (cached === undefined && !isBlockOf(cid, bytes))
-      throw new CodedError('E_READINGS_INVALID', `the cell ${cell} sent other bytes than those of ${cid}`)
+      throw new CodedError('E_READINGS_INVALID', `the cell ${cell} sent bytes that do not match ${cid}`)
     if (!cid.startsWith('bafk')) this.remember(cid, bytes)
     return bytes
   }

@@ -159,10 +159,14 @@ function answererOf(node: NodeContext, site: Site, server: CellServer | undefine
 /** A cell that has no record yet has nothing to lengthen. */
 function notLengthened(cause: unknown): number {
   if (codeOf(cause) === 'E_NOT_KEPT') return 0
-  throw new CodedError(codeOf(cause), `the cell did not give the kept readings a longer time: ${messageOf(cause)}`, {
-    hint: 'the settings are unchanged; try again when the cell can be reached',
-    cause,
-  })
+  throw new CodedError(
+    codeOf(cause),
+    `the cell did not extend the retention of the kept readings: ${messageOf(cause)}`,
+    {
+      hint: 'the settings are unchanged; try again when the cell can be reached',
+      cause,
+    },
+  )
 }
 
 function amenderOf(server: CellServer | undefined): Amender {

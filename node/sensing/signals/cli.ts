@@ -269,7 +269,7 @@ function settingNamed(flag: string): NonNullable<SignalChange['unset']>[number] 
   const key = flag.replace(/^--/, '').replace(/-./g, (pair) => pair[1]!.toUpperCase())
   const [setting] = Object.entries(settingsOf('', { [key]: 1 })).find(([, value]) => value) ?? []
   if (setting === 'share')
-    throw new CodedError('E_USAGE', 'a share is no option of this node', { hint: 'end it with --share none' })
+    throw new CodedError('E_USAGE', '--unset does not apply to a share', { hint: 'end the share with --share none' })
   if (setting !== 'name' && Object.hasOwn(addSignal.params.shape, setting ?? '')) return setting as never
   throw new CodedError('E_USAGE', `a signal has no option ${flag}`, { hint: '`kairos signal set --help` lists them' })
 }
@@ -278,7 +278,7 @@ async function set(io: Io, name: string, { site, unset, ...flags }: AddFlags & S
   const [client, given] = [createClient(io), Object.keys({ ...flags, ...(unset && { unset }) }).join()]
   const longer = (segments: number): string => `gave ${counted(segments, 'kept segment')} the longer time\n`
   if (site !== undefined) {
-    if (given !== 'keep') throw new CodedError('E_USAGE', '--site goes with --keep, and with no other option')
+    if (given !== 'keep') throw new CodedError('E_USAGE', '--site can be combined only with --keep')
     const document = await client.ask(lengthenReadings, { name, site, keepS: flags.keep! })
     await io.document(document, () => longer(document.segments))
     return io.note('Readings that the site hands in later get the time that is set on the site.')

@@ -3,7 +3,7 @@ import { denied, invalid, refused, unreachable, type ErrorTable } from '../../ba
 export const ERRORS: ErrorTable = {
   E_NO_SIGNAL: invalid('There is no signal with this name.', 404),
   E_SIGNAL_EXISTS: refused('This node already has a signal with this name.'),
-  E_SIGNAL_LIMIT: refused('This node has as many signals as it can have.'),
+  E_SIGNAL_LIMIT: refused('This node has reached its limit of signals.'),
   E_SIGNAL_INPUT: invalid('Some readings of a signal cannot be read. The others were kept.'),
   E_SIGNAL_TIME: refused('The node has crashed, and takes no readings until it knows mesh time again.', 503),
   E_SIGNAL_WATCHER: refused('A watcher did not read the changes of a signal quickly enough.'),

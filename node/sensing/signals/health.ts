@@ -47,7 +47,7 @@ function gapFindings({ name, input }: SignalComparison, nowMs: number): Finding[
   const remedy = 'in Mosquitto, set `persistence true` and raise `max_queued_messages`'
   return gap === undefined
     ? []
-    : [lasting(warning(`broker of ${name}`, gapText(gap), remedy), 'It tells of the last day.')]
+    : [lasting(warning(`broker of ${name}`, gapText(gap), remedy), 'This finding covers the last day.')]
 }
 
 export function registerMetrics(metrics: Metrics, all: () => SignalComparison[]): void {

@@ -242,7 +242,7 @@ function warmUpOf(node: NodeContext, settings: SignalSettings): number | undefin
 
 function unheard(node: NodeContext, name: string): CodedError {
   if (holds(node.membership.self.allow, ['signal.read']))
-    return new CodedError('E_NO_SIGNAL', `no node that this one hears has a signal ${name}`, {
+    return new CodedError('E_NO_SIGNAL', `no reachable node has a signal ${name}`, {
       hint: `\`kairos signal ls\` lists the signals; another operator must first run \`kairos signal set ${name} --share ${node.membership.self.cell}\``,
     })
   const message = `this node has no signal ${name}, and lacks the right signal.read to hear those of other nodes`

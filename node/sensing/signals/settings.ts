@@ -149,7 +149,7 @@ function checkBand(settings: SignalSettings, band: readonly [number, number]): v
   need(fits, 'the band is too wide', 'let its upper end be at most six times its lower end')
   need(
     isNarrow({ nominalHz, band }) || (nominalHz * shapeOf(settings).slotUs) / 1e6 <= MAX_SLOW_CYCLES,
-    `with more than ${MAX_SLOW_CYCLES} cycles in a slot, a band can span only 10 % either way`,
+    `with more than ${MAX_SLOW_CYCLES} cycles in a slot, a band can span only 10 % above and below its centre`,
     'give a narrower band such as 45-55Hz, or a shorter --slot',
   )
   need(

@@ -94,7 +94,8 @@ async function getKey(node: PeerNode, keys: KeyService, call: Call<ParamsOf<type
   const json = new Translator(params)
   const key = json.bytes(params.key)
   const isOwn = cell === node.membership.self.cell
-  if (!isOwn && revision !== undefined) throw new CodedError('E_PARAMETER', 'revision: other cells show no history')
+  if (!isOwn && revision !== undefined)
+    throw new CodedError('E_PARAMETER', 'revision: the keys of other cells can be read only at their current revision')
   const read = isOwn ? await keys.range(caller, { key, revision, serializable: stale }) : undefined
   const found = read === undefined ? await readShared(node, cell, key, signal) : read.kvs[0]
   if (found !== undefined) return { ...json.entry(found), revision: read?.revision ?? found.modRevision }

@@ -145,9 +145,13 @@ export class Proposer {
     const { answer } = (await this.#submit(request)) as { answer?: T }
     if (answer !== undefined) return answer
     // This node skipped the command by installing a snapshot, and saw only its retry.
-    throw new CodedError('E_OUTCOME_UNKNOWN', 'the cell applied the request, but this node has missed its answer', {
-      hint: 'read the keys to see what it changed',
-    })
+    throw new CodedError(
+      'E_OUTCOME_UNKNOWN',
+      'the cell applied the request, but this node did not receive the answer',
+      {
+        hint: 'read the keys to see what it changed',
+      },
+    )
   }
 
   #submit(request: FeatureRequest): Promise<unknown> {

@@ -69,7 +69,7 @@ export async function readShared(node: PeerNode, cell: string, key: Uint8Array, 
   const operator = operators.find((one) => one.cell === cell)
   if (operator === undefined)
     throw new CodedError('E_CELL_UNKNOWN', `the mesh has no cell ${cell}`, {
-      hint: `there are ${operators.map((one) => one.cell).join(', ')}`,
+      hint: `the cells are ${operators.map((one) => one.cell).join(', ')}`,
     })
   const root = operator.attested?.root
   let why = 'it has not attested its state yet'

@@ -52,7 +52,7 @@ function roomOf(spaces: readonly Space[]): Finding[] {
   if (archivedBytes(spaces) < NEARLY * MAX_ARCHIVED_BYTES) return findings
   const { label } = spaces.reduce((a, b) => (b.archive.bytes > a.archive.bytes ? b : a))
   const remedy = suggest`copy the values of ${label} to a new space, and then run ${command('space rm', [label, '--force'], { if: 'chosen' })}`
-  return [...findings, warning(CHECK, 'the room for deleted keys is nearly used up', remedy)]
+  return [...findings, warning(CHECK, 'the space for records of deleted keys is nearly used up', remedy)]
 }
 
 function roomForRemovals(removals: Space): Finding[] {

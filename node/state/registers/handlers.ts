@@ -150,7 +150,7 @@ function set(parts: Parts, { params, caller }: CallOf<'setRegister'>): Promise<r
 function observe(parts: Parts, { params, caller }: CallOf<'observeRegister'>): Promise<routes.RegisterDocument> {
   const { pick, rule = pick === undefined ? 'latest' : 'pick' } = params
   if ((rule === 'pick') !== (pick !== undefined))
-    throw new CodedError('E_INVALID_INPUT', 'the rule pick needs --pick, and no other rule takes it')
+    throw new CodedError('E_INVALID_INPUT', '--pick is required for the rule pick, and not allowed with other rules')
   const isPicked = ({ value, entry }: Candidate): boolean =>
     [value, entry.id, parts.views.nameOf(entry.writer), peerOfWriter(entry.writer)].includes(pick!)
   return change(parts, caller, params, (space, key) => {

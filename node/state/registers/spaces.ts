@@ -140,9 +140,13 @@ export class Spaces {
       if (known !== undefined) return known
       const { size } = this.#byId
       if (size >= MAX_SPACES || this.all().filter((space) => space.from === from).length >= MAX_SPACES_FROM_CELL)
-        throw new CodedError('E_SPACE_FULL', `this node holds ${size} spaces and takes no more from the cell ${from}`, {
-          hint: 'remove a space with `kairos space rm`, or use keys with a common prefix in an existing space',
-        })
+        throw new CodedError(
+          'E_SPACE_FULL',
+          `this node holds ${size} spaces and accepts no more from the cell ${from}`,
+          {
+            hint: 'remove a space with `kairos space rm`, or use keys with a common prefix in an existing space',
+          },
+        )
       // The removal of a held space is never refused, so a peer that creates and removes spaces has to be stopped here.
       if (expectedId !== undefined && storedBytes(this.removals) >= MAX_ARCHIVED_BYTES)
         throw new CodedError('E_SPACE_FULL', 'the room for the records of removed spaces is used up')

@@ -19,7 +19,9 @@ export async function withCertificate(
 ): Promise<IssuedToken> {
   if (directory === undefined) return ask({})
   if (directory === '' || isStdout(directory))
-    throw new CodedError('E_USAGE', '--certificate needs the name of a directory', { hint: 'it writes three files' })
+    throw new CodedError('E_USAGE', '--certificate needs the name of a directory', {
+      hint: 'three files are written into that directory',
+    })
   await mkdir(directory, { recursive: true, mode: 0o700 }).catch((cause: unknown) => {
     throw codeOf(cause) === 'EEXIST'
       ? new CodedError('E_EXISTS', `${directory} is not a directory`, { hint: CHOOSE_ANOTHER })

@@ -136,7 +136,7 @@ function registerNarrow(token: Command, io: Io): void {
     .option('--for <duration>', 'let it expire after this time', durationArgument)
     .action(async (given: string | undefined, options: { only?: string[]; for?: number }) => {
       if (options.only === undefined && options.for === undefined)
-        throw new CodedError('E_USAGE', 'nothing would be narrowed', { hint: 'give --only, --for or both' })
+        throw new CodedError('E_USAGE', 'no restriction was given', { hint: 'give --only, --for or both' })
       const wide = tokenOf(io, given)
       const grant = readToken(wide)
       if (grant.expires <= machineTime())

@@ -53,7 +53,7 @@ export class Ledger {
 
   async issue(subject: string, rights: Right[], seconds: number, renewSeconds?: number): Promise<IssuedToken> {
     if (renewSeconds !== undefined && renewSeconds <= seconds)
-      throw new CodedError('E_INVALID_INPUT', 'the time for renewal must be longer than the lifetime of the token', {
+      throw new CodedError('E_INVALID_INPUT', '--renew-for must be longer than the lifetime of the token', {
         hint: 'for example, use --for 1h --renew-for 30d',
       })
     requireTrustedTime(this.#node.clock)

@@ -12,7 +12,7 @@ export function withLastingExpiry({ clock }: NodeContext, check: Tokens['authent
     await clock.remember()
     if (!clock.isUnconfirmed) throw error
     throw new CodedError('E_UNAUTHORIZED', messageOf(error), {
-      hint: 'the clock of this node is unconfirmed, so it goes by the later time; ask the operator to look at `kairos time`',
+      hint: 'the clock of this node is unconfirmed, so the node checks expiry against the later of its two times; ask the operator to look at `kairos time`',
       details: error.details,
     })
   }

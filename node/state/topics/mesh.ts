@@ -82,9 +82,13 @@ export class TopicMesh {
     if (frames.length === 0) return Promise.resolve()
     const cost = frames.reduce((sum, { bytes }) => sum + bytes.length + FRAME_COST, 0)
     if (this.#waitingBytes + cost > MAX_WAITING_BYTES)
-      throw new CodedError('E_TOPIC_BUDGET', 'this node may send 256 KiB/s to the mesh, and 2 MiB would be waiting', {
-        hint: 'publish more slowly, or with --local if the subscribers are on this node',
-      })
+      throw new CodedError(
+        'E_TOPIC_BUDGET',
+        'this node may send 256 KiB/s to the mesh, and its queue of 2 MiB is full',
+        {
+          hint: 'publish more slowly, or with --local if the subscribers are on this node',
+        },
+      )
     this.#waitingBytes += cost
     return this.#sending.run(() => this.#sendInTime(frames)).finally(() => (this.#waitingBytes -= cost))
   }

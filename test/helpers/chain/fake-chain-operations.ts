@@ -168,7 +168,8 @@ export function fakeChainOperations(calls: string[]): RecordOperations {
       return motion({ change })
     },
     async vote(id, yes) {
-      if (!MOTION.startsWith(id)) throw new CodedError('E_MOTION_UNKNOWN', `no motion that is open begins with ${id}`)
+      if (!MOTION.startsWith(id))
+        throw new CodedError('E_MOTION_UNKNOWN', `no open motion has an id that begins with ${id}`)
       calls.push(`mesh.vote ${id} ${yes}`)
       return motion()
     },

@@ -101,7 +101,7 @@ describe('a link to one file', function () {
     assert.equal(String(await download(await link('caf\u00e9'))), 'from a Mac')
     await did('pause', 'photos')
     await writeFile(path('note'), 'unsent')
-    assert.match(await refusal('link', 'photos', 'note'), /is not stored as it is on this device/)
+    assert.match(await refusal('link', 'photos', 'note'), /on this device has not been synced yet/)
     await did('resume', 'photos')
     assert.match(await refusal('link', 'photos', '../tls/key.pem'), /has no file/)
     assert.match(await refusal('link', 'photos', '.'), /is a directory/)

@@ -43,7 +43,7 @@ describe('a folder that is shared beyond its owner', function () {
     assert.match(await refusal('tablet', 'pin', 'ls'), /lacks the right pin.read/)
     assert.match(await refusal('tablet', 'folder', 'share', 'photos', await peerIdOf('beta')), /only an owner/)
     assert.match(await refusal('alpha', 'invite', '--folder', 'photos', '--uses', '2'), /admits one light node/)
-    assert.match(await refusal('alpha', 'invite', '--phone'), /a phone is invited to a folder/)
+    assert.match(await refusal('alpha', 'invite', '--phone'), /a phone can be invited only to a folder/)
     assert.match(await refusal('alpha', 'invite', '--folder', 'photos', '--phone'), /E_NO_HTTPS.*https\.url/s)
   })
 

@@ -46,8 +46,8 @@ describe('names of another cell of the mesh', () => {
     expect(await did('guest', 'cat', '@site/index.html'), 'on a light node of the cell').to.equal('hello')
     expect(await did('beta', 'query', 'names', '--all', '--json')).to.include('"name":"site"')
     expect(await refused('beta', 'name', 'get', 'alpha/sight')).to.include('E_NAME_UNKNOWN')
-    expect(await refused('beta', 'name', 'get', 'gamma/site')).to.include('there are alpha, beta')
-    expect(await refused('beta', 'name', 'set', 'alpha', site)).to.include('alpha is a cell of the mesh')
+    expect(await refused('beta', 'name', 'get', 'gamma/site')).to.include('the cells are alpha, beta')
+    expect(await refused('beta', 'name', 'set', 'alpha', site)).to.include('alpha is the name of a cell')
   })
 
   it('stay in their cell until they are shared, and so do their IPNS records', async () => {

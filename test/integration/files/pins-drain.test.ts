@@ -73,7 +73,7 @@ describe('a full node that holds pins and leaves, with real nodes', () => {
     const { error } = JSON.parse(stderr) as { error: Record<string, string> }
     expect(error).to.include({ code: 'E_DRAIN_SHORT' })
     expect(error['message']).to.match(
-      /^no other place for 1 copy of this node: text wants 2 copies, and .* can hold 1$/,
+      /^no other place for 1 copy of this node: text wants 2 copies, but .* can hold only 1$/,
     )
     expect(error['hint']).to.contain('--no-drain')
     expect(await isDraining('c')).to.equal(false)
@@ -96,7 +96,9 @@ describe('a full node that leaves while repair is off at the leader', () => {
     for (const name of ['a', 'b']) {
       const { code, stderr } = await cell.stage.kairos(name, ['leave', '--yes'])
       expect([code, stderr], name).to.satisfy(([code, text]: [number, string]) => {
-        return code === 7 && text.includes('1 copy of this node did not move elsewhere: repair is off at the leader')
+        return (
+          code === 7 && text.includes('1 copy of this node did not move elsewhere: repair is turned off on the leader')
+        )
       })
     }
     expect((await cell.members('a')).map(({ draining, copies }) => [draining, copies])).to.deep.equal([

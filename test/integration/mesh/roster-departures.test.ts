@@ -68,7 +68,9 @@ describe('a founder that has left its cell', function () {
   })
 
   it('leaves a successor that can no longer invite to the other operator’s cell', async () => {
-    expect((await mesh.kairos('new', 'invite', '--cell', 'beta')).stderr).to.include('only its own nodes invite to it')
+    expect((await mesh.kairos('new', 'invite', '--cell', 'beta')).stderr).to.include(
+      'only its own nodes can invite nodes into it',
+    )
   })
 
   it('leaves a mesh in which only the inviting cell removes the first node of a cell that is no operator', async () => {

@@ -85,8 +85,8 @@ describe('backup and restore', () => {
   }
 
   it('doctor advises a backup until a whole one is made, with exit code 0', () => {
-    for (const finding of findings.slice(0, 2)) expect(finding).to.match(/^note.*no whole backup/)
-    expect(findings[2]).to.match(/^ok.*the last whole backup was made .* ago$/)
+    for (const finding of findings.slice(0, 2)) expect(finding).to.match(/^note.*no complete backup/)
+    expect(findings[2]).to.match(/^ok.*the last complete backup was made .* ago$/)
     const last = { created: new Date(0).toISOString(), secrets: true, content: true }
     const old = backupFinding(last, 8 * 86_400_000)
     expect(old).to.include({ ok: true }).and.have.property('remedy')

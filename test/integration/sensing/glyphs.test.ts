@@ -130,7 +130,7 @@ describe('glyphs on a node', () => {
     const { code, stdout, stderr } = await kairos('add', folder)
     expect([code, stdout.replace(/bafy\w+/, 'CID')]).to.deep.equal([3, 'added CID A�b\n'])
     expect(stderr).to.include(`${join(folder, 'b.md')}:3: breath cannot be "slow"`)
-    expect(stderr).to.include(`there is no no.png beside it`).and.include('secret.txt beside it is no regular file')
+    expect(stderr).to.include(`its directory has no file no.png`).and.include('secret.txt is not a regular file')
     expect(stderr).to.include('3 of 4 were refused')
     expect(await did('show', stdout.split(' ')[1]!))
       .to.include('A�b\n')

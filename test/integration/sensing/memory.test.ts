@@ -48,11 +48,11 @@ describe('a node with the source document’s configuration that is stopped and 
     expect(await stage.did('copy', ['config', 'get', 'memory.storage'])).not.to.include('seed-memory')
   })
 
-  it('records a snapshot with its note, and refuses a time that lies ahead', async () => {
+  it('records a snapshot with its note, and refuses a time that is in the future', async () => {
     const taken = await stage.json('one', ['memory', 'snapshot', '--note', 'new meter'])
     expect(taken.note).to.equal('new meter')
     expect((await memory(taken.time)).stdout).to.match(/note: +new meter/)
-    expect((await memory(Date.now() + 3_600_000)).stderr).to.include('lies ahead')
+    expect((await memory(Date.now() + 3_600_000)).stderr).to.include('is in the future')
   })
 
   for (const ending of ['SIGKILL', 'SIGTERM'])

@@ -60,7 +60,7 @@ describe('a mesh whose cell has full and light sites', () => {
     const content = decodeExport(await readFile(file))
     const last = content.report!.length - 1
     await writeFile(file, encodeExport({ ...content, report: content.report!.with(last, content.report![last]! ^ 1) }))
-    expect((await mesh.stage.kairos('beta', ['epoch', 'verify', file])).stderr).to.include('is in no summary')
+    expect((await mesh.stage.kairos('beta', ['epoch', 'verify', file])).stderr).to.include('is not in any summary')
 
     await rm(file)
     const old = ['epoch', 'export', String(earlier.height), '-o', file]

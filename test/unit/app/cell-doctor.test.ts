@@ -70,7 +70,7 @@ describe('doctor on the cell', () => {
     for (const { ok, message, remedy } of warnings) expect([ok, remedy], message).to.satisfy(isWarning)
     expect(warnings.slice(0, 2).map(({ remedy }) => remedy)).to.deep.equal([
       'invite a third full node, or run `kairos member sleeps NAME` for one that is not always on',
-      'a third one is catching up: wait for it',
+      'a third voter is catching up; wait for it',
     ])
   })
 

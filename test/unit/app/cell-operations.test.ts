@@ -183,7 +183,7 @@ describe('the cell as the handlers see it', () => {
     for (const ask of asked) {
       const error = await refusal(ask())
       expect([error.code, error.hint]).to.deep.equal(['E_NOT_IN_ROLE', 'ask alpha-2: run the command there'])
-      expect(error.message).to.equal('a light node takes no part in the agreement of cell alpha')
+      expect(error.message).to.equal('a light node takes no part in the consensus of cell alpha')
     }
     expect([cellSummaries(parts), cellReasons(parts)]).to.deep.equal([[], []])
   })

@@ -103,7 +103,7 @@ describe('doctor on the chain', () => {
     ]
     for (const { ok, message, remedy } of warnings)
       expect([ok, remedy === undefined], message).to.deep.equal([true, false])
-    expect(warnings[0]?.message).to.equal('3 operators: none of them may be Byzantine')
+    expect(warnings[0]?.message).to.equal('3 operators; the mesh tolerates no Byzantine operator')
   })
 
   it('asks for a checkpoint only while epochs are unconfirmed, however old the genesis is', async () => {

@@ -24,7 +24,7 @@ describe('a fault that an operator injects', () => {
     for (const [kind, byMs, reason] of [
       ['delay', 5001, 'between 1 ms and 5 s'],
       ['slow-disk', 0, 'between 1 ms and 5 s'],
-      ['isolate', 10, 'has no size'],
+      ['isolate', 10, 'takes no size'],
       ['skew', 0, 'has no effect'],
       ['mute', undefined, 'nothing to mute'],
     ])

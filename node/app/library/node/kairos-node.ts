@@ -324,7 +324,7 @@ async function* chunksOf(data: types.FileData): AsyncGenerator<Uint8Array> {
   const isStream = Symbol.asyncIterator in Object(data)
   for await (const chunk of isStream ? (data as AsyncIterable<unknown>) : [data]) {
     if (typeof chunk !== 'string' && !(chunk instanceof Uint8Array))
-      throw new CodedError('E_INVALID_INPUT', 'a file must be text, a Uint8Array or a stream of them', {
+      throw new CodedError('E_INVALID_INPUT', 'a file must be a string, a Uint8Array or a stream of them', {
         hint: 'turn an object into text with JSON.stringify',
       })
     // The copy lets the program reuse its buffer.

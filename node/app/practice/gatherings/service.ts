@@ -59,7 +59,7 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
         const { document } = await node.api.call(getGlyph, { path: glyph }, { caller, signal })
         const when = { at: new Date(at).toISOString(), seconds }
         const added = { id: randomBytes(4).toString('hex'), glyph: document.glyph.name, cid: document.cid, ...when }
-        if (!isAhead(added)) throw invalid(`a gathering at ${when.at} would be over already`, 'give a later time')
+        if (!isAhead(added)) throw invalid(`a gathering at ${when.at} would already be over`, 'give a later time')
         await change((all) => {
           if (all.length < route.MAX_GATHERINGS) return [...all, added]
           throw invalid(`this node already announces ${all.length} gatherings`, 'use `kairos practice cancel ID`')

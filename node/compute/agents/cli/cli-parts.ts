@@ -36,7 +36,7 @@ export async function readProfile(io: Io, file: string): Promise<object> {
   try {
     const profile = parseExactly(file, text.replace(/^\uFEFF/, ''))
     if (typeof profile !== 'object' || profile === null || Array.isArray(profile))
-      throw new TypeError('it is no object')
+      throw new TypeError('it is not an object')
     return profile
   } catch (cause) {
     throw new CodedError('E_INVALID_INPUT', printable(`${file} is not a profile: ${messageOf(cause)}`), {
@@ -93,7 +93,7 @@ export async function changesFrom(
 ): Promise<ProgramParams> {
   const settings = await settingsFrom(io, flags)
   if (file === undefined && Object.keys(settings).length === 0)
-    throw new CodedError('E_USAGE', 'nothing is to be changed', { hint: 'give a new script or a setting' })
+    throw new CodedError('E_USAGE', 'no change was given', { hint: 'give a new script or a setting' })
   return { name, ...settings, ...(file !== undefined && { script: await pack(file) }) }
 }
 
@@ -110,7 +110,7 @@ export function parseExactly(what: string, text: string): unknown {
       return value
     throw new CodedError(
       'E_INVALID_INPUT',
-      `${what} has the number ${source.slice(0, 60)}, which JavaScript cannot hold`,
+      `${what} contains the number ${source.slice(0, 60)}, which JavaScript cannot hold`,
       {
         hint: 'put it in double quotes to send it as text',
       },

@@ -17,7 +17,7 @@ const PER_MEMBER = 10
 function boundsOf({ off, ...given }: Omit<ParamsOf<typeof autoscaleCollective>, 'name'>, before: Queue | undefined) {
   const invalid = (message: string): CodedError =>
     new CodedError('E_INVALID_INPUT', message, { hint: 'give bounds such as --min 1 --max 16, or only --off' })
-  if (off === true && Object.keys(given).length > 0) throw invalid('bounds have no meaning when scaling is turned off')
+  if (off === true && Object.keys(given).length > 0) throw invalid('--min and --max cannot be combined with --off')
   if (off === true) return null
   const { min = 1, max, perMember = PER_MEMBER } = { ...before, ...given }
   if (max === undefined) throw invalid('the upper bound is missing')

@@ -25,7 +25,9 @@ export function encryptedHandlers(node: NodeContext, evaluator: Evaluator | unde
       const ready = enabled()
       const model = await readModel(node, params.model, signal)
       if (model.cid !== params.cid)
-        throw new CodedError('E_MODEL_INPUT', `${params.model} has another version now`, { hint: 'predict again' })
+        throw new CodedError('E_MODEL_INPUT', `the model ${params.model} has changed to another version`, {
+          hint: 'predict again',
+        })
       const requests = params.ciphertexts.map((text) => Buffer.from(text, 'base64'))
       const answers = await ready.evaluate(model, requests, signal)
       return { ciphertexts: answers.map((bytes) => Buffer.from(bytes).toString('base64')) }

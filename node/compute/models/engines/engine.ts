@@ -40,7 +40,7 @@ export async function embedEach(
 
 export function tooLong(problem: string): CodedError {
   return new CodedError('E_MODEL_CONTEXT', problem, {
-    hint: 'shorten or split the input, which is never cut; models.context limits the context of a GGUF model',
+    hint: 'shorten or split the input, because it is never truncated; models.context limits the context of a GGUF model',
   })
 }
 

@@ -35,5 +35,5 @@ export function checkFields(who: string, request: object, honoured: readonly str
 }
 
 export function unsupported(who: string, what: string, hint = 'leave that out of the request'): CodedError {
-  return new CodedError('E_MODEL_INPUT', `${who} cannot honour ${what.slice(0, 300)}`, { hint })
+  return new CodedError('E_MODEL_INPUT', `${who} does not support ${what.slice(0, 300)}`, { hint })
 }

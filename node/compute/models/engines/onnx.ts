@@ -45,10 +45,10 @@ export async function startOnnx(init: OnnxInit, signal: AbortSignal): Promise<En
       yield await embedEach(job.texts, async (text) => {
         cancelled.throwIfAborted()
         if (text.length > MAX_CHARS_PER_TOKEN * init.context)
-          throw tooLong(`the text has ${text.length} characters, and the model takes ${init.context} tokens`)
+          throw tooLong(`the text has ${text.length} characters, but the model accepts at most ${init.context} tokens`)
         const answer = await ask(text)
         if ('vector' in answer) return answer
-        throw tooLong(`the text has ${answer.tooMany} tokens, and the model takes ${init.context}`)
+        throw tooLong(`the text has ${answer.tooMany} tokens, but the model accepts at most ${init.context}`)
       })
     },
   }

@@ -25,7 +25,7 @@ export async function readVoice(weights: string): Promise<Voice> {
   const { data, error } = settings.safeParse((await stat(file)).size > MAX_BYTES ? {} : parseJson(await readFile(file)))
   if (data !== undefined) return data
   const field = error.issues[0]!.path.join('.').slice(0, 100) || 'the content'
-  throw new CodedError('E_MODEL_INPUT', `${field} of ${basename(file)} is not what a Piper voice has`, {
+  throw new CodedError('E_MODEL_INPUT', `${field} of ${basename(file)} is not valid for a Piper voice`, {
     hint: 'pull another voice',
   })
 }

@@ -64,7 +64,7 @@ export class BlockStorage {
     this.#init = init
     this.#files = new BlockFiles(init.path)
     const hint =
-      'free some space, also with `kairos repo gc`, or choose another place with content.path in the configuration'
+      'free some space, for example with `kairos repo gc`, or choose another place with content.path in the configuration'
     this.#room = new DiskRoom({ path: init.path, writer: 'content', hint, look: () => this.#files.free() })
     this.#writer = new RunWriter({
       files: this.#files,

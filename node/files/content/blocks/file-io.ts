@@ -63,7 +63,7 @@ export async function readWhole(path: string, size: number, isDirect: boolean): 
 
 /** After a failed sync the kernel drops the data that it could not write, and no later sync reports the loss. */
 export function syncFailed(cause: unknown): never {
-  throw new CodedError('E_STORAGE_SYNC', `the disk did not keep what was written: ${messageOf(cause)}`, {
+  throw new CodedError('E_STORAGE_SYNC', `a write to the disk failed: ${messageOf(cause)}`, {
     hint: phrase('check the disk and the system log, then start the node again', RESTART),
     cause,
   })

@@ -60,7 +60,8 @@ export async function hold(
   maxLinks: number,
 ): Promise<PinRecord> {
   const before = await readPin(tx, root)
-  if (before === undefined) throw new CodedError('E_PIN_UNKNOWN', `${blocks[0]?.cid} is of a pin that is not there`)
+  if (before === undefined)
+    throw new CodedError('E_PIN_UNKNOWN', `${blocks[0]?.cid} belongs to a pin that does not exist`)
   const record = { ...before }
   const added = { blocks: 0, bytes: 0 }
   for (const block of blocks) {

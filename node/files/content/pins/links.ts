@@ -34,9 +34,13 @@ export function isLeaf(cid: CID): boolean {
  */
 export function checkWalkable(cid: CID): void {
   if (!CODECS.has(cid.code)) {
-    throw new CodedError('E_CODEC_UNSUPPORTED', `${cid} has codec 0x${cid.code.toString(16)}, its links are unknown`, {
-      hint: 'pin it with --mode direct, without what it links to',
-    })
+    throw new CodedError(
+      'E_CODEC_UNSUPPORTED',
+      `${cid} has codec 0x${cid.code.toString(16)}, whose links this node cannot read`,
+      {
+        hint: 'pin it with --mode direct, without what it links to',
+      },
+    )
   }
   checkDigest(cid)
 }
@@ -44,15 +48,19 @@ export function checkWalkable(cid: CID): void {
 /** @throws {CodedError} E_HASH_UNSUPPORTED for a root that cannot be a row */
 export function checkRoot(cid: CID): void {
   if (!isInline(cid)) return checkDigest(cid)
-  throw new CodedError('E_HASH_UNSUPPORTED', `${cid} holds its content itself: there is no block to pin`, {
-    hint: 'pin what it links to',
-  })
+  throw new CodedError(
+    'E_HASH_UNSUPPORTED',
+    `${cid} is an identity CID, which contains its own data, so there is no block to pin`,
+    {
+      hint: 'pin what it links to',
+    },
+  )
 }
 
 function checkDigest(cid: CID): void {
   if (cid.multihash.size <= MAX_DIGEST_BYTES || isInline(cid)) return
   throw new CodedError('E_HASH_UNSUPPORTED', `a CID has a digest of ${cid.multihash.size} bytes`, {
-    hint: `digests of up to ${MAX_DIGEST_BYTES} bytes are stored`,
+    hint: `a digest may have at most ${MAX_DIGEST_BYTES} bytes`,
   })
 }
 

@@ -297,7 +297,7 @@ class PinIndex implements LocalPins {
   async *gc(signal: AbortSignal, { isThorough = true } = {}): AsyncGenerator<GcRow> {
     if (this.#isKnown !== undefined) await this.#isKnown()
     this.#checkOpen()
-    if (this.#young !== undefined) throw new CodedError('E_GC_RUNNING', 'the block store is being swept already')
+    if (this.#young !== undefined) throw new CodedError('E_GC_RUNNING', 'garbage collection is already running')
     const lease = (this.#young = this.#leases.hold())
     const [store, sublevel, leases] = [this.#store, this.#sublevel, this.#leases]
     const sparing = new SweepLeases({

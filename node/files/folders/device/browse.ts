@@ -60,7 +60,7 @@ async function requireUnchanged(path: string, files: readonly string[], seen: re
   )
   if (stamps.sort().join() === seen.toSorted().join()) return
   throw new CodedError('E_FOLDER_CHANGED', `"${path}" has changed since it was shown, so nothing was done`, {
-    hint: 'look at it again, and decide anew',
+    hint: 'check the file again, and repeat the action if you still want it',
   })
 }
 

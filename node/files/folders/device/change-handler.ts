@@ -16,7 +16,7 @@ export function changeHandlers(folders: Folders): Handler[] {
     serve(listFolderChanges, ({ params, caller, signal }) => {
       const until = timeOf(params.at, node.clock.now())
       if (params.at !== undefined && until === undefined)
-        throw new CodedError('E_INVALID_INPUT', 'a search cannot begin at a version', {
+        throw new CodedError('E_INVALID_INPUT', 'a search cannot start from a version id', {
           hint: 'give --at an age such as 3d, or a date',
         })
       async function search({ name, id, head, get, reader, history: page }: StoredFolder) {

@@ -293,7 +293,7 @@ export class Folders {
       details: { kind: 'overlap' },
       hint:
         other.directory === directory
-          ? `it is a folder already; if its key file is lost or empty now, run "kairos folder key add ${other.name} --key-file FILE"`
+          ? `the directory is already a synced folder; if its key file is lost or empty now, run "kairos folder key add ${other.name} --key-file FILE"`
           : 'folders cannot contain each other; choose another directory',
     })
   }

@@ -53,7 +53,10 @@ export async function checkKeyPlace(client: Client, file: string | undefined, ad
       hint: 'give --key-file with a file outside every folder',
     })
   if (!isFile(file)) return
-  await refuseExisting(file, 'it may hold the only copy of a key, so it is never replaced; name another --key-file')
+  await refuseExisting(
+    file,
+    'the file may hold the only copy of a key, so it is never overwritten; name another --key-file',
+  )
   await writeNew(file, [Buffer.from('\n')], 0o600).catch((error: unknown) => {
     throw new CodedError('E_FOLDER_PATH', `the key file ${file} cannot be created (${codeOf(error)})`, {
       hint: 'name a new file in a directory that you may write to',

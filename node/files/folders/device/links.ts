@@ -127,7 +127,7 @@ async function fileMeant(folders: Folders, { name, id, vault }: FoundFolder, giv
     await joined!.scanned(anySignal([signal, AbortSignal.timeout(SYNC_MS)]))
     entry = await storedAt(await openHead(vault, signal), names)
     if (await isUnsynced(entry))
-      throw new CodedError('E_FOLDER_UNSYNCED', `"${path}" is not stored as it is on this device`, {
+      throw new CodedError('E_FOLDER_UNSYNCED', `the version of "${path}" on this device has not been synced yet`, {
         hint: `"kairos folder status ${name} --wait" waits for the sync, and names skipped files; .kairosignore may also exclude it`,
       })
   }
@@ -140,7 +140,7 @@ async function fileMeant(folders: Folders, { name, id, vault }: FoundFolder, giv
     throw new CodedError('E_FOLDER_UNKNOWN', `the folder ${name} has no file "${given}"`, {
       hint: 'give a path relative to the folder',
     })
-  throw new CodedError('E_INVALID_INPUT', `"${given}" is a directory, and a link shows one file`, {
+  throw new CodedError('E_INVALID_INPUT', `"${given}" is a directory, but a link can share only one file`, {
     hint: 'pack the directory into an archive, or share the folder',
   })
 }
@@ -178,7 +178,7 @@ export function linkHandlers(folders: Folders): Handler[] {
       const row = (await rowsOf(device, vault, signal)).find(({ link, cid }) => [link, cid].includes(params.link))
       if (row === undefined)
         throw new CodedError('E_FOLDER_UNKNOWN', `the folder ${name} has no such link, or it has ended already`, {
-          hint: `"kairos folder links ${name}" lists those that work`,
+          hint: `"kairos folder links ${name}" lists the active links`,
         })
       requireOwner(node, vault.opened!.version.access, 'revoke a link')
       await home.unlink(vault.address, row.cid, signal)

@@ -14,7 +14,11 @@ export function requireRoom({ access, counters }: Version, members: readonly Mem
   const needed = access.lists.length + 1 + members.reduce((sum, { role }) => sum + STEPS[role], -STEPS.owner)
   const bytes = access.lists.reduce((sum, { body }) => sum + body.length, 0)
   if (needed > MAX_LISTS || bytes > GRANT_BYTES || Object.keys(counters).length > GRANT_WRITERS)
-    throw new CodedError('E_FOLDER_LIMIT', "the folder's access has changed so often that it can only be taken away", {
-      hint: 'run "kairos folder rm", then "kairos folder add" with another --name, and share the new folder',
-    })
+    throw new CodedError(
+      'E_FOLDER_LIMIT',
+      "the folder's access list has reached its limit of changes, so access can only be removed now",
+      {
+        hint: 'run "kairos folder rm", then "kairos folder add" with another --name, and share the new folder',
+      },
+    )
 }

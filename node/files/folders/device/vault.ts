@@ -141,9 +141,7 @@ export class Vault implements VersionStore {
     const { id, cell } = this.address
     throw new CodedError(
       'E_CONTENT_NOT_FOUND',
-      `the restored cell ${cell} lacks stored content of this folder; it comes back when a host or a node that has it is connected. ` +
-        `If there is none, the stored versions are gone, but your files are untouched: run "kairos folder rm ${id.slice(0, 12)} --everywhere" ` +
-        'and "kairos folder add" on the device with the newest files, and share the new folder with the others',
+      `the restored cell ${cell} lacks stored content of this folder. The content comes back when a host or a node that has it connects. If no node has it, the stored versions are gone, but your files are untouched. In that case, run "kairos folder rm ${id.slice(0, 12)} --everywhere" and "kairos folder add" on the device with the newest files, and share the new folder with the other devices`,
       { cause: error },
     )
   }

@@ -145,7 +145,7 @@ export async function writeAccess(
   if (members.length > MAX_NODES || before.lists.length >= MAX_LISTS)
     throw new CodedError(
       'E_FOLDER_LIMIT',
-      `a folder has at most ${MAX_NODES} nodes and further keys, and ${MAX_LISTS} access lists`,
+      `a folder can have at most ${MAX_NODES} nodes and additional recovery keys together, and ${MAX_LISTS} access lists`,
     )
   const { secret, recipient } = identities[0]!
   const comments = [`${NAME_COMMENT}${name}`, ...(syncsLinks ? [LINKS_COMMENT] : [])]

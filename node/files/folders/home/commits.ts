@@ -44,7 +44,7 @@ export const holdersOfHead = (tree: Tree, id: string): string[] =>
 /** A node that sleeps would have the only copy of a change, which would stop the other devices when it goes to sleep. */
 export function requireAwake({ cellState, membership }: NodeContext): void {
   if (sleeps(cellState!.tree, membership.self.peerId))
-    throw new CodedError('E_PEER_UNREACHABLE', 'only a full node of the home cell that is always on takes changes')
+    throw new CodedError('E_PEER_UNREACHABLE', 'only an always-on full node of the home cell accepts changes')
 }
 
 /** Returns a getter for a folder's blocks that first asks this peer and the holders of the head. */
@@ -88,7 +88,7 @@ export class Commits {
 
   #begin(key: string, request: Request, peerId: string): Running {
     if (this.#running.size >= MAX_COMMITS)
-      throw new CodedError('E_CELL_BUSY', `the home cell is taking ${MAX_COMMITS} commits already`)
+      throw new CodedError('E_CELL_BUSY', `the home cell is already processing ${MAX_COMMITS} commits`)
     const abandon = new AbortController()
     const running = {
       version: request.version,

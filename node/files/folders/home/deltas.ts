@@ -76,9 +76,13 @@ export async function fetchNewBlocks(
 }
 
 function tooLarge(): CodedError {
-  return new CodedError('E_FOLDER_LIMIT', `a commit may have ${MAX_COMMIT_BLOCKS} new blocks in ${MAX_LEVELS} levels`, {
-    hint: 'split the largest file, or ignore it',
-  })
+  return new CodedError(
+    'E_FOLDER_LIMIT',
+    `a commit may have at most ${MAX_COMMIT_BLOCKS} new blocks in ${MAX_LEVELS} levels`,
+    {
+      hint: 'split the largest file, or ignore it',
+    },
+  )
 }
 
 /** Returns the deltas of a commit, and the chain that ends with them. */

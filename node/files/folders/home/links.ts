@@ -53,7 +53,7 @@ export class Links {
     requireAwake(this.#node)
     if (clock.isUnconfirmed)
       throw new CodedError('E_CLOCK_UNTRUSTED', `the clock of ${membership.self.name} is unconfirmed`, {
-        hint: 'a link needs it for its expiry; run `kairos time` on that node',
+        hint: 'a link needs a confirmed clock to expire on time; run `kairos time` on that node',
       })
     const { origin } = await requireOrigin(this.#node, signal)
     const lease = content.local.hold()

@@ -95,14 +95,14 @@ export class Pruning {
     if (found.state === 'unreadable' && (isHeld || hasHolders))
       throw new CodedError(
         'E_BLOCK_CORRUPT',
-        `nothing was removed, because the version that is to stay cannot be read: ${found.reason}`,
+        `nothing was removed, because the version to keep cannot be read: ${found.reason}`,
         {
           hint: '"kairos folder status --verify" on a device that has the files stores them again; then prune without --keep',
         },
       )
     throw new CodedError(
       'E_TIMEOUT',
-      'nothing was removed, because the version that is to stay has too few whole copies yet',
+      'nothing was removed, because the version to keep does not have enough complete copies yet',
       {
         hint: `start the full nodes that are away, and repeat this when "kairos pin status ${cid}" shows the copies`,
       },

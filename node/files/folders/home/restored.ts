@@ -18,10 +18,7 @@ export function adviceWhenBehind(node: NodeContext, id: string): string {
 }
 
 const adviceWhileMerging = (id: string): string =>
-  `this cell was restored from an older state, and a device that owns and syncs the folder now merges the host's version. ` +
-  `If this lasts, access was also changed after the restore, or a device was replaced: get the host's files with "kairos folder recover", and copy ` +
-  `the missing ones into the folder. If the host still refuses, run ` +
-  `"kairos folder rm ${id.slice(0, 12)} --everywhere", add the directory again with "kairos folder add DIRECTORY --with HOST", and share it again`
+  `this cell was restored from an older state, and a device that owns and syncs the folder now merges the host's version. If this lasts, access was also changed after the restore, or a device was replaced. In that case, get the host's files with "kairos folder recover", and copy the missing ones into the folder. If the host still refuses, run "kairos folder rm ${id.slice(0, 12)} --everywhere", add the directory again with "kairos folder add DIRECTORY --with HOST", and share it again`
 
 export function isGone({ membership }: NodeContext, tree: Tree, peerId: string): boolean {
   return (
@@ -64,9 +61,7 @@ export function refuseLastOwner(owned: readonly { id: string }[]): void {
 }
 
 export const adviceOnOrphan = (id: string): string =>
-  `if an owner's machine still exists and was not revoked, run "kairos recover" there; otherwise ` +
-  `get the folder's files with "kairos folder recover DIRECTORY --key-file FILE" unless you still have them, add the directory ` +
-  `with "kairos folder add", and free the old folder with "kairos folder rm ${id.slice(0, 12)} --everywhere"`
+  `if an owner's machine still exists and was not revoked, run "kairos recover" there. Otherwise, get the folder's files with "kairos folder recover DIRECTORY --key-file FILE" if you no longer have them. Then add the directory with "kairos folder add", and remove the old folder with "kairos folder rm ${id.slice(0, 12)} --everywhere"`
 
 /** Tells a full node who can remove a folder of its cell that it does not own. */
 export function adviseOnOwners(node: NodeContext, isMeant: (id: string) => boolean): string | undefined {

@@ -137,7 +137,7 @@ class Extraction {
       this.result.bytes += file.size
       return
     }
-    throw new Error('something else already has its name, and was left as it is')
+    throw new Error('another entry already has its name, and was not changed')
   }
 
   /** @returns whether the path has the file's content afterwards */

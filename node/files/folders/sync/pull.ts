@@ -50,7 +50,7 @@ export class Pull {
       if (this.#transfer.failures.size === 0) continue
       for (const [{ path: to }, { path: from }] of this.#moves)
         if (this.#transfer.isHeldBack(to))
-          this.#transfer.holdBack(from, `it keeps its old name until ${to} can be made`)
+          this.#transfer.holdBack(from, `it keeps its old name until ${to} can be created`)
     }
     for (const path of writer.origins.keys()) if (!this.#transfer.isHeldBack(path)) writer.origins.delete(path)
   }

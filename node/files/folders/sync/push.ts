@@ -171,7 +171,7 @@ export class Push {
       this.waiting.set(path, to)
       transfer.holdBack(
         path,
-        `its deletion waits, because it may have moved to ${to}; if it has not, run "kairos folder resume"`,
+        `its deletion is postponed, because it may have moved to ${to}; if it has not, run "kairos folder resume"`,
       )
     }
     this.#holdBackDepartures()

@@ -222,7 +222,7 @@ export class Writer {
     const isTwin = (other: string): boolean => other !== name && other.normalize('NFD') === name
     const isTaken = decomposes && local.children(parentOf(path)).keys().some(isTwin)
     if (!isTaken && (await disk.list(this.#folder.at(parentOf(path)))).has(name)) throw new Changed()
-    throw new Error('this disk cannot tell the name from another one in its directory')
+    throw new Error('this file system cannot distinguish the name from another name in the same directory')
   }
 
   async #checkUnchanged(path: string, old: LocalFile): Promise<Facts> {

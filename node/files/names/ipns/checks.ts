@@ -19,7 +19,7 @@ export function checkIpns(tree: Tree, untaken: readonly string[], now: number): 
   const findings = lost.map(([name, { address, seen }]) =>
     bad(
       'ipns',
-      `${name} follows /ipns/${address}, of which no valid record was found since ${timeOf(seen)}`,
+      `${name} follows /ipns/${address}, but no valid record of that address was found since ${timeOf(seen)}`,
       `ask its publisher, or stop following it: \`kairos name set ${name} @${name}\``,
     ),
   )

@@ -150,7 +150,7 @@ export class IpnsPublisher {
 function lastOf(address: string): CodedError {
   return new CodedError(
     'E_INVALID_INPUT',
-    `a record of /ipns/${address} has the highest number that there is: no newer one can follow`,
+    `a record of /ipns/${address} has the highest possible sequence number, so no newer record can be published`,
     { hint: 'publish under another key: `kairos name publish … --key FILE`' },
   )
 }

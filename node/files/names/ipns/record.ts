@@ -38,7 +38,7 @@ export async function readRecord(key: PeerId, bytes: Uint8Array): Promise<IpnsRe
     return await decode(bytes)
   } catch (cause) {
     throw new CodedError('E_IPNS_RECORD', `this is not a valid record of the IPNS name: ${messageOf(cause)}`, {
-      hint: 'ask whoever publishes the name for a new one',
+      hint: 'ask the publisher of the name for a new record',
       cause,
     })
   }
@@ -60,7 +60,7 @@ export function refuseOlder(given: IpnsRecord, found: IpnsRecord | undefined, fo
   if (given.sequence >= known && (isNewer(given, found) || given.value === found?.value)) return
   throw new CodedError(
     'E_IPNS_OLD',
-    `the record was not taken: it has the sequence number ${given.sequence}, and a newer one with ${known} is known`,
+    `the record was rejected: it has the sequence number ${given.sequence}, and a newer one with ${known} is known`,
     {
       hint: `have the name published with a sequence number above ${known}; in Kubo: ipfs name publish --sequence ${known + 1n}`,
     },
@@ -83,7 +83,7 @@ async function decode(bytes: Uint8Array): Promise<IpnsRecord> {
   const { value, sequence, validity, ttl = 0n } = unmarshalIPNSRecord(bytes)
   const expires = Date.parse(validity)
   // The library accepts years that a Date cannot represent.
-  if (Number.isNaN(expires)) throw new RangeError(`no date: ${validity}`)
+  if (Number.isNaN(expires)) throw new RangeError(`its validity is not a date: ${validity}`)
   return { value, sequence, expires, ttlS: Number(ttl / 1_000_000_000n), bytes }
 }
 

@@ -92,8 +92,8 @@ export class IpnsResolver {
       if (key === undefined) return contentIn(path)
       path = [await this.#value(keyIn(key), signal, options), ...below].join('/')
     }
-    throw new CodedError('E_IPNS_UNKNOWN', `${text} leads from one IPNS name to the next without an end`, {
-      hint: 'ask whoever publishes it',
+    throw new CodedError('E_IPNS_UNKNOWN', `${text} leads through too many IPNS names, or into a loop`, {
+      hint: 'ask the publisher of the name to correct it',
     })
   }
 

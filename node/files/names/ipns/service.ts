@@ -210,12 +210,12 @@ function privateKeyIn(bytes: Uint8Array): Ed25519PrivateKey {
   try {
     const key = privateKeyFromProtobuf(bytes)
     if (key.type === 'Ed25519') return key
-    found = `the key is of the type ${key.type}; only ed25519 is taken`
+    found = `the key has the type ${key.type}, but only ed25519 keys are accepted`
   } catch {
     // Refused below.
   }
   throw new CodedError('E_KEY_INVALID', found, {
-    hint: 'give what `ipfs key export NAME` or `kairos name key NAME` wrote',
+    hint: 'give a key file that `ipfs key export NAME` or `kairos name key NAME` wrote',
   })
 }
 

@@ -62,8 +62,8 @@ export async function* addDataSet(
 async function checkRequest(node: NodeContext, { params, caller }: AddCall): Promise<string> {
   const { sharedName: name = '', share, with: keepers } = params
   if (params.public || (params.expiresInSeconds ?? 'never') !== 'never')
-    throw new CodedError('E_PARAMETER', 'a shared name goes with neither --for nor --public', {
-      hint: `leave them out; \`kairos name rm ${name}\` ends it, and \`kairos pin add @${name} --follow --public\` publishes it`,
+    throw new CodedError('E_PARAMETER', 'a shared name cannot be combined with --for or --public', {
+      hint: `leave them out; \`kairos name rm ${name}\` removes the name later, and \`kairos pin add @${name} --follow --public\` publishes it`,
     })
   const names = await node.load(pinNames)
   names.checkNew(name)

@@ -89,9 +89,13 @@ export async function requireOwnPath(node: NodeContext, path: string, cid: strin
   const plain = isNamed(path) ? await node.use(pinNames).resolvePath(path, signal) : path
   const isForeign = isNamed(path) && node.use(pinNames).isForeign(path)
   if (!isForeign && (await sharingRisk(node, plain, signal)) === undefined) return
-  throw new CodedError('E_INVALID_INPUT', `${path} is not this cell’s own, but it leads to its content ${cid}`, {
-    hint: 'it is pinned, but no other cell has got it; if you mean that content, repeat the command with its CID',
-  })
+  throw new CodedError(
+    'E_INVALID_INPUT',
+    `${path} belongs to somebody else, but it points to this cell’s content ${cid}`,
+    {
+      hint: 'the content is pinned, but was not given to any other cell; if you mean that content, repeat the command with its CID',
+    },
+  )
 }
 
 /** The owner of a foreign name could make it point to private content. */

@@ -101,7 +101,7 @@ export class DeferredPins {
     const message = await this.#describe()
     if (message === undefined) return []
     const remedy =
-      'the node hands them in once its cell works, and `kairos status` says what that needs; `kairos pin ls --local --stale` lists the pins of this node'
+      'the node submits these pins once its cell works again, and `kairos status` shows what the cell lacks; `kairos pin ls --local --stale` lists the pins of this node'
     return [warning('deferred pins', message, remedy)]
   }
 }

@@ -162,7 +162,7 @@ export class Auditor {
     if (mode !== 'recursive' || allocations.length !== 1) return undefined
     const prepared = await precomputed.take(cid)
     if (prepared !== undefined && precomputed.left(cid) === undefined)
-      log.warn('the precomputed challenges of a pin are used up: its only copy can be proven no more', { cid })
+      log.warn('the precomputed challenges of a pin are used up, so its only copy can no longer be audited', { cid })
     return prepared
   }
 

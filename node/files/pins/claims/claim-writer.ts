@@ -93,7 +93,7 @@ async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
   if (crowded !== undefined) {
     // A pinset from before claims were stored may have any number of names that follow to one CID.
     if (!hasStored) return proposePlainly(proposer, edit)
-    throw new CodedError('E_FEATURE_FULL', `${crowded[0]} has ${MAX_CLAIMS} claims already`, {
+    throw new CodedError('E_FEATURE_FULL', `${crowded[0]} already has ${MAX_CLAIMS} claims, which is the limit`, {
       hint: '`kairos pin ls CID` lists them',
     })
   }

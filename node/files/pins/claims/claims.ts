@@ -121,7 +121,7 @@ export function refuseWeakening(
   by = claimantFor(cid, request),
 ): void {
   if (request.mode !== 'direct' || claimOf(before, by)?.mode !== 'recursive') return
-  throw new CodedError('E_PIN_EXISTS', `${cid} is already pinned with all that it links to`, {
+  throw new CodedError('E_PIN_EXISTS', `${cid} is already pinned recursively`, {
     hint: 'remove that pin first',
   })
 }

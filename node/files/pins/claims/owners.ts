@@ -122,7 +122,7 @@ function requireRightToShare(caller: Caller, [cid, before, after]: ClaimChange):
   const action = isEpochPin(after) && !isEpochPin(before) ? 'share.write' : isNewGlyph ? 'glyph.write' : undefined
   if (action === undefined || mayAccess(caller, action, ALL_RESOURCES)) return
   throw new CodedError('E_FORBIDDEN', `this name and metadata would share ${cid} with the mesh`, {
-    hint: `choose others, or give ${caller.name} the right ${action}`,
+    hint: `choose another name or other metadata, or give ${caller.name} the right ${action}`,
   })
 }
 

@@ -104,9 +104,13 @@ async function recordTerms(cell: Pick<PinCell, 'tree' | 'submit'>, key: string, 
 function refuseExtension(cid: string, was: Claim, is: Claim, { mayProlong, mayWiden }: PublicLeave): void {
   const isWider = was.mode === 'direct' && is.mode === 'recursive'
   if (mayProlong === false && (isWider || (is.expires ?? Infinity) > (was.expires ?? Infinity)))
-    throw new CodedError('E_FORBIDDEN', `${cid} is public, and this would publish more of it or keep it for longer`, {
-      hint: 'ask a full node, with a token that also allows pin.public',
-    })
+    throw new CodedError(
+      'E_FORBIDDEN',
+      `${cid} is public, and this request would publish more of it or keep it public for longer`,
+      {
+        hint: 'ask a full node, with a token that also allows pin.public',
+      },
+    )
   if (isWider && mayWiden !== true)
     throw new CodedError(
       'E_INVALID_INPUT',

@@ -133,13 +133,14 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
     outside: flags.outside,
     maxBytes: flags.maxSize,
   }
-  if (marks.maxBytes !== undefined && !marks.outside) throw new CodedError('E_USAGE', '--max-size goes with --outside')
+  if (marks.maxBytes !== undefined && !marks.outside) throw new CodedError('E_USAGE', '--max-size needs --outside')
   const client = createClient(io)
   const meant = await contentMeant(client, text)
   const options = { name, mode, origins, ...optionsOf(flags) }
   if (flags.follow !== undefined) {
     if (local !== undefined) throw new CodedError('E_USAGE', 'only a cell can follow a name: leave out --local')
-    if (flags.with ?? flags.without) throw new CodedError('E_USAGE', 'a host keeps one version: leave out --follow')
+    if (flags.with ?? flags.without)
+      throw new CodedError('E_USAGE', 'a host keeps one fixed version, so leave out --follow')
     if (share !== undefined)
       throw new CodedError('E_USAGE', 'the versions of a name are shared with that name: leave out --share', {
         hint: 'run `kairos name set NAME CID --share CELLS`',

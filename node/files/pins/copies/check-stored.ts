@@ -80,7 +80,7 @@ class Holders {
     this.#network = network
     this.#countsSleepers = countsSleepers
     this.#init = { libp2p, content, sleeps: (peerId) => cellState !== undefined && sleeps(cellState.tree, peerId) }
-    this.#failure = `no full node of the cell ${cell} that stays awake is known`
+    this.#failure = `no always-on full node of the cell ${cell} is known`
   }
 
   async check(blocks: readonly CID[], signal: AbortSignal): Promise<StoredState> {

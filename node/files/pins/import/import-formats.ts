@@ -67,7 +67,10 @@ function ofKubo({ Cid: cid, Type: type, Name: name }: Fields): Fields | 'indirec
 function ofCluster(pin: Fields): Fields {
   const { cid, name, type, metadata, origins, replication_factor_min: min, replication_factor_max: max } = pin
   if (type !== undefined && type !== 'pin' && type !== 2)
-    throw new CodedError('E_PARAMETER', `IPFS Cluster keeps a ${String(type)} for itself: pin what it was made of`)
+    throw new CodedError(
+      'E_PARAMETER',
+      `a ${String(type)} is an internal pin of IPFS Cluster; pin the content that it was made from`,
+    )
   return {
     cid: isObject(cid) ? cid['/'] : cid,
     ...(isSet(name) && { name }),

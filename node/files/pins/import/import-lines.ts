@@ -39,7 +39,7 @@ export async function* readPinLines(
     else if (begun !== undefined) {
       begun.text += text
       if (begun.text.length > MAX_LINE_BYTES)
-        throw new CodedError('E_INVALID_INPUT', 'a document of so many lines is too long', {
+        throw new CodedError('E_INVALID_INPUT', 'the JSON document spans too many lines', {
           hint: 'give one pin per line',
         })
       if (!/^[\]}]/.test(text)) continue

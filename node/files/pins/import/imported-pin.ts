@@ -46,7 +46,7 @@ export function withImportedLine(
   const all = claimsIn(cid, row, rewrite)
   const live = all.filter(({ expires = Infinity }) => expires > now)
   if (live.length === 0) {
-    const stays = before === undefined ? '' : '; the pin that is there stays as it is'
+    const stays = before === undefined ? '' : '; the existing pin is unchanged'
     const message = `it expired at ${timeOf(strongestTerms(all).expires!)}${stays}`
     return { pin: before, note: { type: 'skipped', line, cid, message } }
   }

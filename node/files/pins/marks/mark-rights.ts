@@ -13,7 +13,7 @@ export function marksAskedBy(caller: Caller, marks: MarkOptions): MarkOptions {
       hint: 'run the command without --token and KAIROS_TOKEN',
     })
   if (marks.public === false || marks.outside === true)
-    throw new CodedError('E_PARAMETER', '--confirm-public goes with neither --no-public nor --outside', {
+    throw new CodedError('E_PARAMETER', '--confirm-public cannot be combined with --no-public or --outside', {
       hint: 'fetch the content with --outside first, check it, and then confirm it',
     })
   return { ...marks, public: true }

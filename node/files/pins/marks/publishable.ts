@@ -28,7 +28,7 @@ export async function publishingRisk(
     .toArray()
   if (whole.includes(String(root))) return undefined
   const risk = isInline(root)
-    ? `${root} holds its block in the CID itself, which anybody can write`
+    ? `${root} is an identity CID, which contains its own data and which anybody can construct`
     : await (await node.load(outsideIpfs)).publishingRisk(root, signal)
   return risk === undefined || (await isBelow(node, whole, root, signal)) ? undefined : risk
 }

@@ -66,14 +66,14 @@ export async function readEntries(store: Sublevel, head: Head): Promise<Entry[]>
       checkPlace(indexOfKey(key), index, head.last)
       const record = entryFormat.decode(entryKey(index), value)
       if (record.index !== index || record.previousTerm !== previousTerm || record.term < previousTerm) {
-        throw corruptLog(`entry ${index} does not follow on what is before it`)
+        throw corruptLog(`entry ${index} does not continue the entries before it`)
       }
       previousTerm = record.term
       entries.push({ index, term: record.term, kind: record.kind, data: record.data })
     }
   })
   const last = head.snapshotIndex + entries.length
-  if (last !== head.last) throw corruptLog(`it ends at entry ${last}, ${head.last} was written`)
+  if (last !== head.last) throw corruptLog(`it ends at entry ${last}, but entry ${head.last} was written`)
   if (previousTerm !== head.lastTerm) throw corruptLog(`its last entry has term ${previousTerm}, not ${head.lastTerm}`)
   return entries
 }

@@ -110,11 +110,11 @@ function markedFormat<T>(codec: Codec<T>): RecordFormat<T> {
     encode: (key, value) => marked(key, codec.encode(value)),
     decode(key, record) {
       const body = unmarked(key, record)
-      if (body === undefined) throw corruptLog(`${codec.name} ${nameOf(key)} does not match its mark`)
+      if (body === undefined) throw corruptLog(`${codec.name} ${nameOf(key)} does not match its checksum`)
       try {
         return codec.decode(body)
       } catch (error) {
-        throw corruptLog(`${codec.name} ${nameOf(key)} is none`, error)
+        throw corruptLog(`${codec.name} ${nameOf(key)} cannot be decoded`, error)
       }
     },
   }

@@ -37,7 +37,7 @@ export async function joinCell(init: JoinInit): Promise<number | undefined> {
         const answer = await requestJoin(init.open, peer, incarnation, { signal, timeoutMs: 5000 })
         if (answer.type === 'joined') return answer.raftId
         const hint = answer.code === 'E_NO_QUORUM' ? START_VOTERS : undefined
-        init.onProblem(new CodedError(answer.code, `the cell does not let this node in: ${answer.message}`, { hint }))
+        init.onProblem(new CodedError(answer.code, `the cell refuses to admit this node: ${answer.message}`, { hint }))
       } catch (error) {
         if (signal.aborted) return undefined
         log.debug('a member did not answer the request to join', { peer: peer.toString(), reason: messageOf(error) })

@@ -82,7 +82,7 @@ function waits(): CodedError {
   const seconds = UNTIL_DIALLED_MS / 1000
   return new CodedError(
     'E_NO_QUORUM',
-    `this node was set up a while ago and has no data: it begins its cell ${seconds} s after its start, unless a member of it answers`,
+    `this node was set up a while ago and has no data, so it founds its cell ${seconds} s after its start, unless a member of that cell answers`,
     { hint: 'wait; if this node has lost its data, start another member of the cell meanwhile' },
   )
 }

@@ -127,7 +127,7 @@ export class Removals {
       throw new CodedError(
         'E_MEMBER_UNKNOWN',
         `${this.#nameOf(peerId)} belongs to the cell ${cell}, and only a node’s own cell can revoke it`,
-        { hint: `${cell} is no operator yet, so the cell that has invited its first node can remove that node` },
+        { hint: `${cell} is not an operator yet, so the cell that has invited its first node can remove that node` },
       )
     // The node may not have connected since this one started, and a removal that was interrupted is repeated.
     if (cell === undefined && roster.entry(peerId) === undefined && !roster.isRevoked(peerId))

@@ -69,7 +69,7 @@ export class SnapshotBlocks {
     const bound = await this.#meta.get(LOG_KEY)
     if (bound === undefined) return this.#meta.put(LOG_KEY, incarnation)
     if (Buffer.from(incarnation).equals(bound)) return
-    throw new CodedError('E_CELL_BLOCK_CORRUPT', 'the snapshots are those of another log', {
+    throw new CodedError('E_CELL_BLOCK_CORRUPT', 'the snapshots belong to another log', {
       hint: 'no agreed data is lost: the node takes a new snapshot',
     })
   }

@@ -79,7 +79,7 @@ export async function completeOffer({ content, target }: Offer, peer: PeerId, as
   const before = content.state ?? (await client.state(peer, height - 1, signal))
   for await (const { certificate } of client.range(peer, height, 1, signal)) {
     const final = checkFinal(stateCodec.decode(before), [content.epoch, certificate], verify)
-    if (typeof final === 'string') throw broken(height, `it does not follow on its state (${final})`)
+    if (typeof final === 'string') throw broken(height, `it does not follow from the peer’s state (${final})`)
     const epoch = { value: final.value, block: content.epoch, certificate: certificateCodec.encode(final.certificate) }
     return { epoch, state: final.state, before }
   }

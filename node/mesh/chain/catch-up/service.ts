@@ -78,7 +78,7 @@ export class CatchUp {
       await this.#reach(known)
       matches = await this.trust.compare(known)
     }
-    if (matches === false) return `this node has another epoch ${known.height}, and never replaces a final epoch`
+    if (matches === false) return `this node has a different epoch ${known.height}, and never replaces a final epoch`
     return localChain.chain.isUnconfirmed ? 'its epoch is beyond the trusting period' : undefined
   }
 
@@ -105,7 +105,7 @@ export class CatchUp {
     while (localChain.state.height < checkpoint.height) {
       if (signal.aborted || performance.now() > deadline)
         throw new CodedError('E_TIMEOUT', `this node has not reached epoch ${checkpoint.height} yet`, {
-          hint: 'it goes on trying until it stops; `kairos chain status` shows how far it is',
+          hint: 'the node keeps trying; `kairos chain status` shows its progress',
         })
       await rest(POLL_MS, signal)
     }

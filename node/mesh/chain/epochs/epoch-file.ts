@@ -69,7 +69,7 @@ export function verifyEpochFile(bytes: Uint8Array, trust: ExportTrust): Verified
   const final: FinalEpoch = { block, certificate: certificateCodec.decode(content.certificate) }
   const proved = provedReport(content, block)
   if (content.report !== undefined && proved === undefined)
-    throw new CodedError('E_LIGHT_FILE', `the report in the file is in no summary of epoch ${header.height}`)
+    throw new CodedError('E_LIGHT_FILE', `the report in the file is not in any summary of epoch ${header.height}`)
   const root = verified.recoveries.find(({ height, cid }) => height === path[0] && cid !== undefined)
   const checkpoint = root === undefined ? trust.checkpoint : { height: root.height, cid: root.cid! }
   return {
@@ -123,7 +123,7 @@ function namesIn({ operators }: Genesis) {
 }
 
 function wrong(height: number, code: string): CodedError {
-  return new CodedError('E_LIGHT_CONTENT', `what epoch ${height} says does not follow from what is in it (${code})`, {
+  return new CodedError('E_LIGHT_CONTENT', `the results of epoch ${height} do not follow from its contents (${code})`, {
     hint: 'more than two thirds of the voting power signed it anyway: tell the operators of the mesh',
   })
 }

@@ -145,7 +145,7 @@ export class EpochReader {
     if (whole.byteLength <= MAX_PROOF_BYTES) return whole
     const small = await buildExport({ ...this.#exportChain(), stateBefore: async () => undefined }, height, from)
     if (small.byteLength <= MAX_PROOF_BYTES) return small
-    throw new CodedError('E_LIGHT_EXPORT_TOO_LARGE', `the way to epoch ${height} is too long for one answer`)
+    throw new CodedError('E_LIGHT_EXPORT_TOO_LARGE', `the path to epoch ${height} is too long for one answer`)
   }
 
   /** As `proof`, but from the nearest epoch that is kept. If no path is kept, the file has the newest epoch alone. */
@@ -217,7 +217,7 @@ export class EpochReader {
 }
 
 function backwards(from: number, height: number): CodedError {
-  return new CodedError('E_INVALID_INPUT', `the way to epoch ${height} cannot begin at epoch ${from}, after it`, {
+  return new CodedError('E_INVALID_INPUT', `the path to epoch ${height} cannot begin at the later epoch ${from}`, {
     hint: 'give the verifier’s checkpoint, which must be at or before that epoch',
   })
 }

@@ -195,7 +195,7 @@ async function lastOf(chain: ChainStore, { genesis, mesh }: LocalChainInit) {
   if (bytes === undefined || epoch === undefined) return { state: genesisState(genesis, mesh), certificate: null }
   const { state, certificate } = read(bytes, epoch)
   if (state.height !== height || !equalBytes(state.head, value) || !equalBytes(state.mesh, mesh)) {
-    throw damagedChain(`the state that is kept is not that after epoch ${height}`)
+    throw damagedChain(`the stored state is not the state after epoch ${height}`)
   }
   return { state, certificate }
 }

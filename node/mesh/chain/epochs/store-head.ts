@@ -103,8 +103,8 @@ export class StoreHead<H> {
       if (found[what] === owner[what]) continue
       throw new CodedError(
         'E_MESH_STORE_FOREIGN',
-        `the ${name} is that of another ${what === 'meshId' ? 'mesh' : 'node'} (${found[what]}, this is ${owner[what]})`,
-        { hint: 'nothing was changed; give this node its own directory, or move the directory mesh in it away' },
+        `the ${name} belongs to another ${what === 'meshId' ? 'mesh' : 'node'} (${found[what]}, but this is ${owner[what]})`,
+        { hint: 'nothing was changed; give this node its own directory, or move the subdirectory `mesh` away' },
       )
     }
   }
@@ -112,11 +112,11 @@ export class StoreHead<H> {
   #open<T>(codec: Codec<T>, key: Uint8Array, record: Uint8Array): T {
     const body = unmarked(key, record)
     const name = `its record “${Buffer.from(key).toString()}”`
-    if (body === undefined) throw this.#init.damaged(`${name} does not match its mark`)
+    if (body === undefined) throw this.#init.damaged(`${name} does not match its checksum`)
     try {
       return codec.decode(body)
     } catch (error) {
-      throw this.#init.damaged(`${name} is none`, error)
+      throw this.#init.damaged(`${name} cannot be decoded`, error)
     }
   }
 }

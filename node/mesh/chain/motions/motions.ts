@@ -152,9 +152,13 @@ export class Motions {
     const names = (own.length > 0 ? own : validators.map((one) => one.key))
       .slice(0, 3)
       .map((one) => this.#init.naming.named(one).name)
-    throw new CodedError('E_NOT_VALIDATOR', 'only validators can move and vote, and this node is not a validator now', {
-      hint: `run the command on a validator, such as ${names.join(' or ')}`,
-    })
+    throw new CodedError(
+      'E_NOT_VALIDATOR',
+      'only validators can make motions and vote, and this node is not a validator now',
+      {
+        hint: `run the command on a validator, such as ${names.join(' or ')}`,
+      },
+    )
   }
 }
 
@@ -176,7 +180,7 @@ function refusedMotion(code: string): CodedError {
 }
 
 export function unknownMotion(id: string): CodedError {
-  return new CodedError('E_MOTION_UNKNOWN', `no motion that is open begins with ${id}`, {
+  return new CodedError('E_MOTION_UNKNOWN', `no open motion has an id that begins with ${id}`, {
     hint: '`kairos validator motions` lists them; a motion that has ended accepts no votes',
   })
 }
@@ -193,7 +197,7 @@ function ended({ state }: MotionRow, code = 'E_MOTION_UNKNOWN'): CodedError {
 function notIncluded(): CodedError {
   return new CodedError(
     'E_OUTCOME_UNKNOWN',
-    'it is in no epoch yet: validators with more than a third of the voting power are offline',
+    'it is not in an epoch yet, because validators with more than a third of the voting power are offline',
     {
       hint: suggest`nothing is lost: it goes into the next epoch; \`kairos validators\` shows who is connected, and ${RECOVER} helps if they are gone for good`,
     },

@@ -82,7 +82,7 @@ function adviceOf({ verb, output, isSignedApart }: MadeProof, anchors: ProofAnch
   const words = ['kairos', ...verb, isStdout(output) ? 'PROOF' : output]
   const command = printable(words.map((word) => shellWord(word)).join(' '))
   return [
-    'Anybody can verify it at any time with this checkpoint. Publish it, or pass it on apart from the proof:',
+    'Anybody can verify it at any time with this checkpoint. Publish it, or send it separately from the proof:',
     `  ${command} --checkpoint ${checkpoint}`,
     ...(genesisUntil === null
       ? [`The mesh id is ${meshId}.`]

@@ -211,7 +211,7 @@ export class RecoveryOperations {
     await recovery.recoverer.trust(checkpoint)
     if (this.#state.height >= told.height)
       throw refusal(
-        `this node has epoch ${this.#state.height} of another history, and a node never replaces a final epoch`,
+        `this node’s epoch ${this.#state.height} belongs to another history, and a node never replaces a final epoch`,
         problems.leftBehind(told, this.#state, naming).hint!,
       )
     recovery.wake()

@@ -40,12 +40,12 @@ export function recovering(without: readonly string[], waiting: readonly string[
 
 export function undecided(): CodedError {
   return new CodedError('E_MESH_HALTED', 'this cell was restored with old epochs, and it had invited another cell', {
-    hint: suggest`connect this node to a node of another operator; if there is none any more, run ${RECOVER}`,
+    hint: suggest`connect this node to a node of another operator; if no other operator is left, run ${RECOVER}`,
   })
 }
 
 export function abstaining({ height }: MeshState): CodedError {
-  const message = `this node may have voted on epoch ${height + 1} and has no record of it, and the other validators are too few to decide that epoch without it`
+  const message = `this node may have voted on epoch ${height + 1} and has no record of it, and the other validators are too few to decide that epoch without this node`
   return new CodedError('E_MESH_WAL_AHEAD', message, {
     hint: suggest`if this lasts, run ${RECOVER}; no epoch is lost`,
   })
@@ -82,7 +82,7 @@ export function obstacleText(
     case 'operator':
       return cell === own ? 'this node is not a voting member of its cell yet' : `the cell ${cell} has not agreed yet`
     case 'invalid':
-      return `cell ${cell} names members or validators that the chain cannot have`
+      return `cell ${cell} names members or validators that the chain does not accept`
     case 'floor': {
       const leaveOut =
         cell === own ? 'remove it with `kairos member rm`' : `run \`${recoverCommand([...without, cell].sort())}\``
@@ -102,7 +102,7 @@ export function obstacleText(
       return `${named(obstacle.key).name} of cell ${cell} has not signed yet`
     case 'unaccepted': {
       const accept = `${recoverCommand(without)} --accept ${peerIdOf(obstacle.key)}`
-      return `${named(obstacle.key).name} speaks for cell ${cell} with other members than the chain has: if its operator confirms that, run \`${accept}\``
+      return `${named(obstacle.key).name} speaks for cell ${cell} with different members than the chain lists; if its operator confirms that, run \`${accept}\``
     }
   }
 }

@@ -50,7 +50,7 @@ export function byHandshake(proofs: Map<string, Proof>, port: number): Solver {
         return new Refusal(
           `could not check ${host}`,
           problem,
-          `it checks from several countries, so let all of them reach port 443, ${THEN}`,
+          `the authority checks from several countries, so open port 443 to all of them, ${THEN}`,
         )
       const point = isIP(host) === 0 ? `point ${host} at this machine, ` : ''
       const open = `open port 443 in the firewall, and forward it to port ${port} of this machine without a proxy that ends TLS`

@@ -113,7 +113,7 @@ export class AcmeClient {
 
   read<T>(schema: z.ZodType<T>, { text }: Answer): T {
     const { data } = schema.safeParse(jsonIn(text))
-    if (data === undefined) throw outage(this.#url, 'what it sends is not ACME')
+    if (data === undefined) throw outage(this.#url, 'its answer is not valid ACME')
     return data
   }
 

@@ -156,7 +156,7 @@ async function adjustSettings(io: Io, here: Workplace, { chain }: MembershipFile
   if (Object.keys(changes).length === 0 || JSON.stringify(await load()) === JSON.stringify(await load(changes))) return
   if ((await lockHolder(paths.lock)) === undefined) return atWorkplace(io, (place) => writeConfig(place, changes))
   if (flags.profile === undefined && flags.listen === undefined) return
-  throw new CodedError('E_LOCKED', 'the node is running with other settings than these flags give', {
+  throw new CodedError('E_LOCKED', 'the node is running with settings that differ from these flags', {
     hint: 'run `kairos stop`, and then this command again',
   })
 }

@@ -69,7 +69,7 @@ export class OlderRevocations {
       warning(
         CHECK,
         closed.includes(cell)
-          ? `this node admits only the voters and relays of the cell ${cell}, because it lacks the nodes that were revoked long ago`
+          ? `this node admits only the voters and relays of the cell ${cell}, because it lacks that cell’s older revocations`
           : `this node may admit nodes that the cell ${cell} revoked long ago`,
         `start a full node of ${cell}, which has the whole list`,
       ),

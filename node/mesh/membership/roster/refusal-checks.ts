@@ -56,7 +56,7 @@ export function describeRefusal({ name, cell, side, code, isRevoked }: MemberRef
   const unconfirmed =
     side === 'local'
       ? 'its inviter was revoked, and its cell has not confirmed it'
-      : 'a revocation has ended either its key or that of its inviter'
+      : 'its key, or the key of its inviter, was revoked'
   const reason =
     code !== 'E_CERT_REVOKED'
       ? (REFUSALS[code as keyof typeof REFUSALS]?.message ?? 'its check has failed')

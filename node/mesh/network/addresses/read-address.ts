@@ -8,7 +8,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
  *
  * @throws {CodedError} E_ADDRESS_INVALID
  */
-export function readAddress(text: string, hint = 'one looks like /ip4/192.0.2.7/tcp/18789'): Multiaddr {
+export function readAddress(text: string, hint = 'a multiaddr looks like /ip4/192.0.2.7/tcp/18789'): Multiaddr {
   try {
     const address = multiaddr(text)
     if (address.getComponents().length > 0) return address
@@ -24,11 +24,11 @@ export function readAddress(text: string, hint = 'one looks like /ip4/192.0.2.7/
  * @throws {CodedError} E_ADDRESS_INVALID
  */
 export function readPeerAddress(text: string): Multiaddr {
-  const hint = 'one looks like /ip4/192.0.2.7/tcp/18789/p2p/12D3KooW…: `kairos id` prints it there'
+  const hint = 'a multiaddr looks like /ip4/192.0.2.7/tcp/18789/p2p/12D3KooW…; `kairos id` prints it on that node'
   const address = readAddress(text, hint)
   const parts = address.getComponents()
   if (parts.length > 1 && parts.at(-1)?.name === 'p2p') return address
-  throw new CodedError('E_ADDRESS_INVALID', `${text} does not say where and who, with its peer id last`, { hint })
+  throw new CodedError('E_ADDRESS_INVALID', `${text} must contain a network address and end with a peer id`, { hint })
 }
 
 /** Reads a multiaddr or a peer id. @throws {CodedError} E_ADDRESS_INVALID */

@@ -77,7 +77,7 @@ export class DhtDatastore extends BaseDatastore {
       const from = sender.getStore()
       if (!(await this.#hasRoom(name, from))) {
         if (from === undefined) return key
-        throw new CodedError('E_DHT_FULL', 'there is no room for more values of this peer, or of any')
+        throw new CodedError('E_DHT_FULL', 'the DHT has reached its limit of values, for this peer or in total')
       }
       if (!this.#values.has(name)) this.#values.set(name, from)
     }

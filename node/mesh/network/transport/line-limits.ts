@@ -53,7 +53,7 @@ export class LineLimits {
   describe(): string[] {
     return (['upload', 'download'] as const)
       .filter((direction) => this[direction].isHoldingBack)
-      .map((one) => `network.${one}_rate_bytes holds ${one}s back to ${humanSize(this[one].bytesPerSecond)} a second`)
+      .map((one) => `network.${one}_rate_bytes limits ${one}s to ${humanSize(this[one].bytesPerSecond)} a second`)
   }
 }
 

@@ -37,7 +37,8 @@ export function checkSubscription({ endpoint, p256dh }: Subscription): void {
   const isName = url !== null && /^([a-z0-9-]{1,63}\.){1,6}[a-z0-9-]{1,63}$/.test(url.host) && isIP(url.host) === 0
   if (!isName || url.protocol !== 'https:' || url.username + url.password !== '')
     throw invalid('the address of a push service must begin with https:// and a public name, without a port')
-  if (!/^[!#-[\]-~]+$/.test(endpoint)) throw invalid('the address of the push service has characters that no URL has')
+  if (!/^[!#-[\]-~]+$/.test(endpoint))
+    throw invalid('the address of the push service has characters that are not allowed in a URL')
   try {
     keyPair().computeSecret(Buffer.from(p256dh, 'base64url'))
   } catch {

@@ -32,11 +32,11 @@ export class Exports {
   /** Yields the roots whose blocks gc must spare. @throws {CodedError} E_NO_QUORUM while they are not known */
   async *listRoots(): AsyncGenerator<string> {
     if (!(await this.settle()))
-      throw new CodedError('E_NO_QUORUM', 'this node frees no blocks until it has joined its cell again')
+      throw new CodedError('E_NO_QUORUM', 'garbage collection is paused until this node has joined its cell again')
     for (const file of await listExportFiles(this.#node.paths))
       for await (const row of readRows(file)) {
         if (row.type === 'gap')
-          throw refusal(`this node frees no blocks, because ${file} is incomplete`, 'run `kairos recover`')
+          throw refusal(`garbage collection is paused, because ${file} is incomplete`, 'run `kairos recover`')
         if (row.type === 'pin' || 'cid' in row) yield row.type === 'pin' ? row.pin.cid : row.cid
       }
   }

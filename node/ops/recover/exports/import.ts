@@ -40,7 +40,7 @@ export async function importRows(node: NodeContext, read: () => AsyncIterable<Ex
   if (passed.count === 0) return notes
   return [
     ...notes,
-    `The import has passed over ${counted(passed.count, 'value')} that changed after the export, such as ${passed.first}.`,
+    `The import has skipped ${counted(passed.count, 'value')} that changed after the export, such as ${passed.first}.`,
   ]
 }
 

@@ -23,7 +23,7 @@ import { findServiceFault, placeOf } from '../../../base/cli/service-place.ts'
 import { readAccess } from '../../../base/system/access-lists.ts'
 import { IS_WINDOWS } from '../../../base/system/system.ts'
 
-const UNKNOWN_ACCESS = 'Windows does not tell who else can read it'
+const UNKNOWN_ACCESS = 'on Windows, this check cannot tell who else can read it'
 
 /** What can be seen from outside, then what the node says of itself when it runs. Never throws for what it finds. */
 export async function examine(io: Io, onIncidents: (incidents: Finding[]) => void): Promise<Finding[]> {
@@ -183,7 +183,7 @@ async function checkPort({ api }: Config): Promise<string> {
   try {
     await promise
   } catch (cause) {
-    throw new CodedError('E_PORT_TAKEN', `${api.host}:${api.port} cannot be listened on (${codeOf(cause)})`, {
+    throw new CodedError('E_PORT_TAKEN', `cannot listen on ${api.host}:${api.port} (${codeOf(cause)})`, {
       hint: 'choose another port with `kairos config set api.port PORT` (0 picks a free one)',
       cause,
     })

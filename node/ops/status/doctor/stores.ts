@@ -12,7 +12,7 @@ import { RECOVER_HINT, storageError } from '../../../base/storage/storage-error.
 
 /** Of each database, the newest tables up to this size are compared with their checksums. */
 const CHECKED_BYTES = 64 * 1_048_576
-const REBUILT = 'start the node; it rebuilds this store when it meets the damage'
+const REBUILT = 'start the node; it rebuilds this store when it finds the damage'
 const REBUILT_IF_SMALL =
   'start the node; it rebuilds a state of up to 131 072 entries from its spare copy, and otherwise says what to do'
 

@@ -74,7 +74,7 @@ async function showRange(io: Io, { points = 60, ...range }: Range): Promise<void
   }
   noteCut(io, await describeGap(createClient(io).ask(journalStatus), range.from))
   if (count === 0)
-    advise(io, 'no coherence was noted in that time; `kairos journal head` tells when the journal begins')
+    advise(io, 'no coherence was recorded in that time; `kairos journal head` tells when the journal begins')
 }
 
 function rangeText({ from, count, mean, min, max, collapsed, source }: HistoryRow): string {
@@ -91,7 +91,7 @@ async function draw(io: Io, file: string, { points = 400, to = Date.now(), ...ra
   const rows = all.some(({ source }) => source === 'sensors') ? all.filter(({ source }) => source === 'sensors') : all
   noteCut(io, await describeGap(client.ask(journalStatus), range.from))
   if (rows.length === 0)
-    throw new CodedError('E_JOURNAL_EMPTY', 'no coherence was noted in that time, so there is nothing to draw', {
+    throw new CodedError('E_JOURNAL_EMPTY', 'no coherence was recorded in that time, so there is nothing to draw', {
       hint: '`kairos journal head` tells when the journal begins',
     })
   const name = range.peer ?? (await client.ask(showId)).name

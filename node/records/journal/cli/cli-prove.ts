@@ -39,7 +39,7 @@ export function registerProve(journal: Command, io: Io): void {
       if (time !== undefined && epoch !== undefined)
         throw new CodedError(
           'E_JOURNAL_UNFIXED',
-          'that entry is in an earlier journal, for which no epoch is searched',
+          'that entry is in an earlier journal, and --epoch works only for the current one',
           {
             hint: 'leave out --epoch',
           },
@@ -82,7 +82,7 @@ async function adviceOf(proof: Buffer, verb: string[]): Promise<string> {
 async function fixedAt(client: Client, index: number): Promise<{ size: number; height: number }> {
   const { size, height } = await client.ask(fixedBy, { index })
   if (size !== null && height !== null) return { size, height }
-  throw new CodedError('E_JOURNAL_UNFIXED', `no epoch has a report of this node that fixes entry ${index}`, {
+  throw new CodedError('E_JOURNAL_UNFIXED', `no epoch has a report of this node that anchors entry ${index}`, {
     hint: 'only a node with a signal that feeds the chain sends reports; on such a node, try again in a few seconds, or ask `kairos doctor` whether its reports count',
   })
 }

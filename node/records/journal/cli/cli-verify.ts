@@ -118,7 +118,7 @@ function named(what: string, read: ReadFile): ReadFile {
       if (!NOBODY.has(codeOf(error))) throw error
       throw new CodedError(
         'E_INVALID_INPUT',
-        `there is no proof and no journal at ${what}; and as a node: ${messageOf(error)}`,
+        `${what} is not a proof or a journal, and looking it up as a node failed: ${messageOf(error)}`,
         {
           hint: 'name a proof, a directory that holds a journal, or a node whose journal is here',
         },
@@ -178,7 +178,7 @@ async function olderOf(place: string): Promise<Older> {
   const text = isDirectory ? '' : await textIn(place)
   const head = read === undefined ? (parseCheckpoint(text) ?? parseProof(text)?.checkpoint) : await readHead(read)
   if (head !== undefined) return read === undefined ? { head } : { head, read }
-  throw new CodedError('E_JOURNAL_PROOF', `${place}: there is no head of a journal in it`, {
+  throw new CodedError('E_JOURNAL_PROOF', `${place}: it contains no journal head`, {
     hint: 'name a checkpoint, a proof, or a directory that `kairos journal export` wrote',
   })
 }

@@ -103,7 +103,7 @@ export class Exchange {
     }
     if (failure === undefined) return false
     throw new CodedError(codeOf(failure), `no member has taken the journals of this node: ${messageOf(failure)}`, {
-      hint: 'try again; --no-drain gives up what only this node has',
+      hint: 'try again; with --no-drain, the entries that only this node has are lost',
     })
   }
 

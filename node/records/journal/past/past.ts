@@ -78,7 +78,7 @@ export class Past {
       .map(({ directory, reason }) =>
         lasting(
           warning('earlier journal', printable(`the memory in ${directory} was not read in full: ${reason}`), remedy),
-          'Only its owner can give that directory up.',
+          'Only its owner can delete that directory.',
         ),
       )
   }

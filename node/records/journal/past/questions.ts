@@ -129,7 +129,7 @@ export class Questions {
     if (far.length > MAX_READ_PARTS)
       throw new CodedError(
         'E_JOURNAL_LONG',
-        'other nodes have earlier journals of that time, and so much of them is not fetched',
+        'other nodes have earlier journals of that time, but the range is too large to fetch',
         {
           hint: 'ask for a shorter time, or ask a full node of this cell with --peer',
         },

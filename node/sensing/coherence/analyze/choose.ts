@@ -75,7 +75,9 @@ export async function chooseForTable(options: AnalyzeOptions, head: Head): Promi
       parts.length > 0
         ? `${file} has no whole date with a year in ${parts.join(', ')}`
         : `no column of ${file} is named like a time`
-    throw new CodedError('E_USAGE', problem, { hint: 'say when the samples are: --rate or --time-column' })
+    throw new CodedError('E_USAGE', problem, {
+      hint: 'the times of the samples are unknown: give --rate or --time-column',
+    })
   }
   const phases = isGiven || options.block !== undefined ? undefined : columns.find(({ name }) => /^phase$/i.test(name))
   const { name, values, ...best } = phases ?? chooseColumn(times, columns)
@@ -171,7 +173,7 @@ function findHz(
   const paces = arePhases
     ? [median(readings.slice(1).flatMap(({ value }, k) => wrap((value - readings[k]!.value) / TURN) || []))]
     : (findRhythm(even)?.paces ?? [])
-  const hint = advice ?? 'say the rhythm to look for: --omega or --period'
+  const hint = advice ?? 'the rhythm to look for is missing: give --omega or --period'
   if (!(paces[0]! > 0))
     throw new NoRhythm('E_USAGE', `no rhythm stands out in ${file}; one must repeat at least four times`, { hint })
   if (!arePhases && paces[0]! * even.length < MIN_FOLLOWED_CYCLES) return paces[0]! / stepS

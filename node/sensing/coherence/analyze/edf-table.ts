@@ -35,7 +35,10 @@ export function edfTable(edf: Edf, wanted: readonly string[] | undefined, isRaw:
   )
   need(isRaw || slower.length === 0, 'phases cannot be interpolated: choose channels with the same rate')
   const periodS = timing.periodS ?? (2 * Math.PI) / (timing.omega ?? NaN)
-  need(!isRaw || timing.block !== undefined || periodS > 0, 'say the rhythm to look for: --omega or --period')
+  need(
+    !isRaw || timing.block !== undefined || periodS > 0,
+    'the rhythm to look for is missing: give --omega or --period',
+  )
   const block = isRaw ? (timing.block ?? Math.max(4, Math.ceil(periodS * rateHz - 1e-9))) : timing.block
   if (edf.records * samples < (block ?? 1))
     throw new CodedError('E_INPUT_EMPTY', `${edf.path} holds ${edf.records * samples} samples, less than one block`)

@@ -115,7 +115,7 @@ async function analyzeEdfOrTable(options: MatrixOptions, deps: IngestDeps): Prom
   const edf = options.file === '-' ? undefined : await readEdfHeader(options.file)
   if (edf === undefined) return analyzeTable(options, deps)
   const { columns, phaseColumns, matrix, block, omega, periodS } = options
-  need(isOne(columns, phaseColumns, matrix), 'say which columns: one of --columns, --phase-columns, --matrix')
+  need(isOne(columns, phaseColumns, matrix), 'choose the columns with one of --columns, --phase-columns and --matrix')
   const isRaw = phaseColumns === undefined && (columns ?? block ?? omega ?? periodS) !== undefined
   const table = edfTable(edf, columns ?? phaseColumns, isRaw, options)
   const named = { matrix: undefined, [isRaw ? 'columns' : 'phaseColumns']: table.names }
@@ -193,7 +193,7 @@ interface Run {
 /** @returns null for phases, which are compared with each other and not with an oscillator */
 function checkedOmega(options: MatrixOptions): number | null {
   const { columns, phaseColumns, matrix, block, rateHz, timeColumn, omega, periodS, bandwidth = 1 } = options
-  need(isOne(columns, phaseColumns, matrix), 'say which columns: one of --columns, --phase-columns, --matrix')
+  need(isOne(columns, phaseColumns, matrix), 'choose the columns with one of --columns, --phase-columns and --matrix')
   need(columns === undefined || block !== undefined, '--columns takes raw samples and needs --block')
   need(phaseColumns === undefined || block === undefined, '--block takes raw samples: name them with --columns')
   const named = columns ?? phaseColumns
@@ -202,21 +202,23 @@ function checkedOmega(options: MatrixOptions): number | null {
   need(rateHz === undefined || timeColumn === undefined, 'give --rate or --time-column, not both')
   need(bandwidth > 0 && bandwidth <= 1, '--bandwidth is a part of the band: above 0, at most 1')
   if (block === undefined) {
-    need(omega === undefined && periodS === undefined, '--omega and --period go with raw samples and --block')
+    need(omega === undefined && periodS === undefined, '--omega and --period need raw samples and --block')
     return null
   }
-  need(isOne(rateHz, timeColumn), 'say when the samples are: --rate or --time-column')
-  need(isOne(omega, periodS), 'say the rhythm to look for: --omega or --period')
+  need(isOne(rateHz, timeColumn), 'the times of the samples are unknown: give --rate or --time-column')
+  need(isOne(omega, periodS), 'the rhythm to look for is missing: give --omega or --period')
   return omega ?? (2 * Math.PI) / (periodS ?? 1)
 }
 
 function checkSize({ length }: readonly string[], { file, block = 0 }: MatrixOptions): void {
   if (length < 2) {
     const found = `${file} has ${length === 0 ? 'no column' : 'one column'} of numbers in its first row`
-    throw new CodedError('E_INPUT_COLUMN', found, { hint: 'a matrix needs two; name them with --columns' })
+    throw new CodedError('E_INPUT_COLUMN', found, {
+      hint: 'a matrix needs at least two columns; name them with --columns',
+    })
   }
   if (length > MAX_COLUMNS) {
-    throw new CodedError('E_MATRIX_SIZE', `${length} columns are more than the ${MAX_COLUMNS} of one matrix`, {
+    throw new CodedError('E_MATRIX_SIZE', `${length} columns are too many; a matrix can have at most ${MAX_COLUMNS}`, {
       hint: 'name fewer with --columns or --phase-columns',
     })
   }
@@ -280,7 +282,9 @@ function resultOf(run: Run, input: string): MatrixResult {
 
 function warningsOf({ options, omega, names, unclear, bad, sums, warnings }: Run): string[] {
   if (unclear.length > 0) {
-    warnings.push(`left out, as their first row is empty: ${unclear.join(', ')}; name columns to have them all`)
+    warnings.push(
+      `these columns were left out, because their first row is empty: ${unclear.join(', ')}; name the columns to include them`,
+    )
   }
   const smooth = names.filter((_, column) => sums.smoothness(column) > SMOOTH).length
   // A few rows can look alike by chance.

@@ -51,14 +51,17 @@ export interface AnalyzeOptions {
 /** @throws CodedError E_USAGE when options contradict each other or one is missing, naming it */
 export function signalOf(options: AnalyzeOptions): SignalConfig {
   const { file, column, block, phaseColumn, referenceColumn, rateHz, timeColumn, omega, periodS } = options
-  need(isOne(column, phaseColumn), 'say what to read: --column with --block, or --phase-column')
+  need(isOne(column, phaseColumn), 'choose what to read: give --column with --block, or --phase-column')
   need((column === undefined) === (block === undefined), '--column and --block go together')
-  need(isOne(rateHz, timeColumn), 'say when the samples are: --rate or --time-column')
+  need(isOne(rateHz, timeColumn), 'the times of the samples are unknown: give --rate or --time-column')
   need(omega === undefined || periodS === undefined, 'give --omega or --period, not both')
   const form = options.form ?? 'ref'
   const rotates = form !== 'auto' && referenceColumn === undefined
-  need(!rotates || omega !== undefined || periodS !== undefined, 'say the rhythm to look for: --omega or --period')
-  need(referenceColumn === undefined || form === 'ref', '--reference-column goes with --form ref')
+  need(
+    !rotates || omega !== undefined || periodS !== undefined,
+    'the rhythm to look for is missing: give --omega or --period',
+  )
+  need(referenceColumn === undefined || form === 'ref', '--reference-column needs --form ref')
   return {
     source: file === '-' ? 'stdin' : 'recording',
     path: file,
@@ -97,7 +100,7 @@ export function transducerOf(options: AnalyzeOptions, signal: SignalConfig, omeg
 }
 
 function windowOf({ tauS, tauMaxS, window }: AnalyzeOptions): Window {
-  need(isOne(tauS, tauMaxS, window), 'say how long to remember: one of --tau, --tau-max, --window')
+  need(isOne(tauS, tauMaxS, window), 'choose the length of the window with one of --tau, --tau-max and --window')
   if (tauS !== undefined) return { tau: tauS }
   return tauMaxS !== undefined ? { tauMax: tauMaxS } : { samples: window ?? 1 }
 }
@@ -109,5 +112,5 @@ export function isOne(...values: unknown[]): boolean {
 
 /** @throws CodedError E_USAGE */
 export function need(condition: boolean, hint: string): void {
-  if (!condition) throw new CodedError('E_USAGE', `these options do not go together: ${hint}`, { hint })
+  if (!condition) throw new CodedError('E_USAGE', `these options cannot be combined: ${hint}`, { hint })
 }

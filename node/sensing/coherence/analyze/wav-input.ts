@@ -47,7 +47,7 @@ export function chooseWavTiming({ header }: Wav, options: AnalyzeOptions): { rat
   for (const [flag, value] of Object.entries({ 'time-column': timeColumn, zone, where, missing }))
     need(value === undefined, `a WAV file holds only samples: leave out --${flag}`)
   need((options.rateHz ?? rateHz) === rateHz, `the file's rate is ${rateHz} Hz: leave out --rate`)
-  need(periodS > 0, 'say the rhythm to look for: --omega or --period')
+  need(periodS > 0, 'the rhythm to look for is missing: give --omega or --period')
   need(periodS * rateHz > 2, `${rateHz} samples a second cannot show so fast a rhythm: check --omega or --period`)
   return { rateHz, block: options.block ?? Math.max(4, Math.ceil(periodS * rateHz - 1e-9)) }
 }

@@ -33,14 +33,17 @@ export async function checkOwnReport(node: Parts): Promise<Finding[]> {
   const { height, policy, operators } = chain.state
   const isLight = membership.self.role === 'light'
   if (!coherence.isLive)
-    return isLight ? [good(CHECK, 'this node is no signal site, because no signal of it feeds the chain')] : []
+    return isLight ? [good(CHECK, 'this node is not a signal site, because none of its signals feeds the chain')] : []
   // The finding about the chain's rules explains why nothing is counted before the switch.
   if (!hasSummaries(policy)) return []
   if (!holds(membership.self.allow, SIGNAL_WRITERS))
-    return [good(CHECK, 'this node is no signal site, because it lacks the right signal.write')]
+    return [good(CHECK, 'this node is not a signal site, because it lacks the right signal.write')]
   if (!mayBeSite(node))
     return [
-      good(CHECK, `this node is no signal site, because ${isLight ? 'of `power` or `phase.light_site`' : 'it sleeps'}`),
+      good(
+        CHECK,
+        `this node is not a signal site, because ${isLight ? 'of `power` or `phase.light_site`' : 'it sleeps'}`,
+      ),
     ]
   if (!operators.some(({ cell }) => cell === membership.self.cell))
     return [good(CHECK, `the cell ${membership.self.cell} has no weight in the chain, so its reports do not count`)]

@@ -108,10 +108,13 @@ export function checkSignal(config: SignalConfig, tauMax?: number): void {
     config.column === undefined || block !== undefined,
     'column holds raw samples and needs block (samples per cycle or more)',
   )
-  need(config.reference_column === undefined || block === undefined, 'reference_column goes with phases, without block')
+  need(
+    config.reference_column === undefined || block === undefined,
+    'reference_column applies only to phases, so leave out block',
+  )
   need(
     config.reference_column === undefined || signalOmega(config) === 0,
-    'reference_column takes the place of omega: leave it out',
+    'reference_column replaces omega, so leave out omega',
   )
   if (config.source === 'recording') {
     need(config.path !== undefined && config.path !== '', 'a recording needs path')
@@ -125,5 +128,5 @@ export function checkSignal(config: SignalConfig, tauMax?: number): void {
 
 function need(condition: boolean, hint: string): void {
   if (!condition)
-    throw new CodedError('E_SIGNAL_CONFIG', `the signal is configured so that it cannot work: ${hint}`, { hint })
+    throw new CodedError('E_SIGNAL_CONFIG', `the configuration of the signal is not valid: ${hint}`, { hint })
 }

@@ -455,9 +455,13 @@ function missingColumn({ lines, separators, wanted }: Search): CodedError {
   const asked = askedOf(wanted)
   const missing = asked.find((name) => orUndefined(() => columnOf(names, name, 0)) === -1) ?? asked[0] ?? ''
   if (!names.some(isNumeric)) return noColumn(lines[at]!.line, missing, names)
-  return new CodedError('E_INPUT_COLUMN', `line ${lines[at]!.line}: there is no column "${missing}", nor a header`, {
-    hint: `name columns by their number, 1 to ${names.length}`,
-  })
+  return new CodedError(
+    'E_INPUT_COLUMN',
+    `line ${lines[at]!.line}: there is no column "${missing}", because the file has no header`,
+    {
+      hint: `name columns by their number, 1 to ${names.length}`,
+    },
+  )
 }
 
 export function noColumn(line: number, name: string, names: readonly string[]): CodedError {

@@ -101,7 +101,7 @@ export class NumberReader {
     const told = toldDecimal(text)
     if (told === undefined && this.decimal === undefined && text.includes(',') && UNCLEAR.test(text)) {
       const [point, none] = [text.replace(',', '.'), text.replace(',', '')]
-      throw new CodedError('E_INPUT_NUMBER', `${name} ${excerpt(text)} can be ${point} or ${none}`, {
+      throw new CodedError('E_INPUT_NUMBER', `${name} ${excerpt(text)} is ambiguous: it can mean ${point} or ${none}`, {
         hint: 'write the numbers with a decimal point, or without thousands separators',
       })
     }

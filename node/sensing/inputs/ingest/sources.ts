@@ -45,7 +45,7 @@ async function* recording(config: SignalConfig, deps: Deps): AsyncGenerator<Read
     }
     if (config.loop !== true) return
     if (!(span.last > span.first)) {
-      throw new CodedError('E_INPUT_EMPTY', `${config.path} holds fewer than two readings to go round`)
+      throw new CodedError('E_INPUT_EMPTY', `${config.path} needs at least two readings to be replayed in a loop`)
     }
     offset += passLength(config, span)
     deps.onEvent({ type: 'loop', pass: pass + 1, time: offset })

@@ -391,7 +391,7 @@ export class TableReader {
     this.#late = { time, rows: time > this.#late.time ? this.#late.rows + 1 : 1 }
     if (this.#late.rows < LATE_ROWS || this.#options.onBadSample !== 'invalid') return false
     this.#shift = this.#last + this.#step - time
-    this.#sink.warn('the times start over; they are taken to go on from where they were')
+    this.#sink.warn('the times start over, so they are treated as continuing from the last one')
     return true
   }
 

@@ -224,9 +224,9 @@ function withErasure(amendments: Amendments, erasure: Erasure): Erasure[] {
   if (erasures.length <= MAX_ERASURES && sizeOf() < amendmentsCodec.maxBytes / 2) return erasures
   throw new CodedError(
     'E_READINGS_FULL',
-    `the readings of this site have ${erasures.length - 1} erasures, and can have no more`,
+    `the readings of this site have reached their limit of ${erasures.length - 1} erasures`,
     {
-      hint: 'export them, remove them with `kairos signal forget`, and import what is right',
+      hint: 'export them, remove them with `kairos signal forget`, and import the correct ones',
     },
   )
 }

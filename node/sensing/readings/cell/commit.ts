@@ -50,7 +50,7 @@ function checkAuthor({ clock, membership }: NodeContext, root: Root, site: Membe
   requireRight(site.allow, ['signal.keep'], root.signal)
   if (root.hosts.length > 0) requireRight(site.allow, ['pin.host'])
   if (root.hosts.includes(root.cell)) throw invalid('its own cell cannot be its host')
-  if (Math.abs(root.atMs - clock.latest()) > MAX_SKEW_MS) throw invalid('its time is not that of the cell')
+  if (Math.abs(root.atMs - clock.latest()) > MAX_SKEW_MS) throw invalid('its time differs from the cell’s time')
 }
 
 async function editOf(
@@ -85,7 +85,7 @@ async function editOf(
     committed(years, entries, removed, (cid) => reader.entries(root.cell, cid, signal))
   const [own, other] = [await extend(previous?.entries ?? []), amended && (await extend(amended.entries))]
   if (!isDeepStrictEqual(own.entries, root.entries))
-    throw invalid('it does not just add its segments to the root before')
+    throw invalid('it changes the previous root in other ways than by adding its segments')
   const amendments = other && { ...amended!, entries: other.entries }
   return { before, root, rootBytes, amendments, indexes: other ? [own, other] : [own], added, removed }
 }
@@ -122,9 +122,13 @@ function checkRoom(
 ) {
   const [{ tree }, nowMs, allowed] = [node.cellState!, node.clock.earliest(), allowanceOf(site)]
   if (before === undefined && keysOfSite(tree, site.peerId).length >= MAX_SIGNALS_OF_SITE)
-    throw new CodedError('E_READINGS_FULL', `the cell keeps ${MAX_SIGNALS_OF_SITE} signals of ${site.name} already`, {
-      hint: 'remove the readings of one with `kairos signal forget` on a full node',
-    })
+    throw new CodedError(
+      'E_READINGS_FULL',
+      `the cell already keeps ${MAX_SIGNALS_OF_SITE} signals of ${site.name}, which is the limit`,
+      {
+        hint: 'remove the readings of one with `kairos signal forget` on a full node',
+      },
+    )
   const growth = bytesOf(after, nowMs) - (before === undefined ? 0 : bytesOf(before, nowMs))
   if (allowed !== null && growth > 0 && usedBy(tree, site.peerId, nowMs) + growth > allowed)
     throw new CodedError(

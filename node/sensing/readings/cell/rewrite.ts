@@ -136,7 +136,7 @@ export async function segmentsToErase({ reader, root, nowMs, signal }: Subject, 
   if (whole.fromUs === erasing.fromUs && whole.toUs === erasing.toUs) return cids
   throw new CodedError(
     'E_READINGS_EXPIRED',
-    `the span cuts through sums of ${root.siteName} whose readings have expired`,
+    `the span covers only part of a sum of ${root.siteName}, whose readings have expired`,
     {
       hint: `such sums can be erased only as a whole; give --from ${timeText(whole.fromUs / 1000)} --to ${timeText(whole.toUs / 1000)}`,
     },

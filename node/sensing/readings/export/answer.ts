@@ -30,7 +30,7 @@ export async function exportOf(reader: Reader, params: ParamsOf<typeof exportRea
   for (const site of sites) {
     const { months = [], lastUnfitUs } = how ? await expiredIn(reader, site, how) : {}
     if (lastUnfitUs !== undefined)
-      leftOut.push(`${expiredText(site.name, lastUnfitUs)}, and steps that their sums do not fit are left out`)
+      leftOut.push(`${expiredText(site.name, lastUnfitUs)}, and steps that do not align with their sums are left out`)
     const read = () => reader.store.read(site, span, reader.signal, { isWanted })
     const runs = how
       ? withSums(reader, site, months, how)

@@ -21,7 +21,8 @@ export async function findLockedSpans(
   { name, from, to }: SpanParams,
   wanted: Selection['sites'],
 ): Promise<{ spans: Map<string, Span[]>; missing: string[] }> {
-  if (wanted.some(({ root }) => root.v > 1)) throw refuse(`${name} has series, which are never locked`)
+  if (wanted.some(({ root }) => root.v > 1))
+    throw refuse(`${name} holds many series, and a phase lock is not measured for those`)
   const slotMs = Math.max(...wanted.map(({ slotUs }) => slotUs)) / 1000
   // The lock at the beginning of the span rests on the slots before it.
   const wider = { from: Math.max(0, (from ?? 0) - WINDOW_SLOTS * slotMs), ...(to !== undefined && { to: to + slotMs }) }

@@ -34,7 +34,7 @@ export function spanAsked(fromMs: number, toMs: number): Span {
   const span = { fromUs: Math.round(1000 * fromMs), toUs: Math.round(1000 * toMs) }
   if (span.fromUs < span.toUs) return span
   throw new CodedError('E_READINGS_SPAN', 'the span ends before it begins', {
-    hint: 'the hour before the last one is --from 2h --to 1h',
+    hint: 'for example, the hour before the last one is --from 2h --to 1h',
   })
 }
 
@@ -72,7 +72,7 @@ async function selectSites({ node, store, signal }: Reader, params: SpanParams):
         ? `the cell ${cell} lists readings of a site, but no node that can be reached has them`
         : `the cell ${cell} did not answer, so its readings may be missing`,
     )
-  missing.push(...found.waiting.map((site) => `${site} has readings that its cell has not taken yet`))
+  missing.push(...found.waiting.map((site) => `${site} has readings that its cell has not stored yet`))
   if (sites.length === 0) {
     if (found.waiting.length > 0)
       throw partial(missing, 'try again later; `kairos query backlog --all` says why they wait')

@@ -93,7 +93,7 @@ export class Site {
     try {
       await this.handInAll(signal).catch((cause: unknown) => {
         signal.throwIfAborted()
-        throw new CodedError(codeOf(cause), `the cell does not take the readings of this node: ${messageOf(cause)}`, {
+        throw new CodedError(codeOf(cause), `the cell does not accept the readings of this node: ${messageOf(cause)}`, {
           cause,
           hint: '`kairos doctor` says what to do; `kairos leave --no-drain` gives these readings up',
         })

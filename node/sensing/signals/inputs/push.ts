@@ -68,9 +68,13 @@ export function pushHandlers(node: NodeContext, registry: Registry): Handler[] {
         throw new CodedError('E_INVALID_INPUT', `there are ${values.length} values but ${times.length} times`)
       const signal = registry.pushTarget(name)
       if (signal.settings.series === true && values.length > 0)
-        throw new CodedError('E_INVALID_INPUT', `the signal ${name} keeps many series, and these readings name none`, {
-          hint: 'send line protocol to /api/v2/write',
-        })
+        throw new CodedError(
+          'E_INVALID_INPUT',
+          `the signal ${name} keeps many series, but these readings do not name a series`,
+          {
+            hint: 'send line protocol to /api/v2/write',
+          },
+        )
       if (stream !== undefined) {
         const { rhythmHz } = signal.settings
         checkStream(signal.settings, stream.rateHz, times !== undefined)
@@ -107,7 +111,7 @@ export function admitSecrets(registry: Registry): Admit {
 
 async function requireMeshTime({ meshTime }: NodeContext): Promise<void> {
   if (await awaitMeshTime(meshTime)) return
-  throw new CodedError('E_SIGNAL_TIME', 'this node does not know mesh time since a crash, so no reading was kept', {
+  throw new CodedError('E_SIGNAL_TIME', 'this node has not known mesh time since it crashed, so no reading was kept', {
     hint: 'send the readings again; the wait ends when the node reaches its cell or its clock is set, or within ten minutes',
   })
 }

@@ -51,7 +51,8 @@ export class TextFields {
     if (word === 'on') this.#note(key, 'switch', before === 'mode')
     else if (word === 'off') {
       this.#note(key, before ?? 'off', before === 'mode')
-      if (before === 'mode') return `${quoted(text)} is not taken for 0, because the field holds modes and is no switch`
+      if (before === 'mode')
+        return `${quoted(text)} is not read as 0, because the field holds modes and is not a switch`
     } else {
       if (before !== 'switch' && MODE_WORD.test(word)) this.#note(key, 'mode', true)
       if (before === 'switch' || before === 'off') return `${quoted(text)} is neither on nor off, so it is not kept`
@@ -64,7 +65,7 @@ export class TextFields {
     const run = Number.isNaN(value) ? (before >= DECIMALS ? 0 : -DECIMALS) : before + Number(value !== last)
     this.#decimals.set(key, { run, last: value })
     if (Number.isNaN(value)) return run < 0 ? NaN : `${quoted(text)} is not a number`
-    return run < 0 ? `${quoted(text)} is not taken for a number, because the field also holds hexadecimal codes` : value
+    return run < 0 ? `${quoted(text)} is not read as a number, because the field also holds hexadecimal codes` : value
   }
 
   /** Only the kinds that are likely to matter after a restart are stored. */

@@ -47,7 +47,7 @@ describe('advice on a node that was named by --path', () => {
   for (const hint of [
     'ask a member for a ticket (`kairos invite`)',
     'a founder prints it with `kairos init --founder`',
-    'a file from it is needed: kairos epoch export 5 --from 2',
+    'export a file that begins at the checkpoint: kairos epoch export 5 --from 2',
     'Run `kairos help pin`.',
     'remove /var/lib/kairos and begin anew',
   ])

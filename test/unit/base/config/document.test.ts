@@ -35,7 +35,7 @@ describe('config document', () => {
     expect(beside.validate()).to.deep.include({ name: 'a' }).and.to.have.nested.property('api.port', 4000)
     const twice = caught(() => parseConfigFile('becomingone:\n  name: a\nname: b\n', 'f').validate())
     expect(twice).to.include({ code: 'E_CONFIG_INVALID' })
-    expect(twice.message).to.contain('name is there twice')
+    expect(twice.message).to.contain('name appears twice')
   })
 
   it('reads an empty file and sections without a key as defaults', () => {

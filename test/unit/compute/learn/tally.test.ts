@@ -66,7 +66,9 @@ describe('a trustee of a tally', () => {
     await contribute(1, [0, 2 ** 24 - 70_001, 2 ** 24 - 1])
     expect(await failure(decrypt(1))).to.include('fewer than 3')
     await contribute(2, [0, 0, 0])
-    expect(await failure(ask(1, 0, { type: 'decrypt', id, sum: new Uint8Array(32) }))).to.include('other contributions')
+    expect(await failure(ask(1, 0, { type: 'decrypt', id, sum: new Uint8Array(32) }))).to.include(
+      'a different set of contributions',
+    )
     expect(await failure(ask(1, 2, { type: 'decrypt', id, sum: digestOf(sum()) }))).to.include(
       'only the node that opened',
     )

@@ -23,7 +23,7 @@ describe('an MLX server', () => {
       const known = { model: 'm', messages, temperature: 0, top_k: 4 }
       expect(await sent({ ...known, store: false })).to.deep.equal([known])
       const naming = { ...known, adapters: 'some/folder', draft_model: 'other' }
-      expect(await sent(naming).catch(String)).to.include('cannot honour adapters, draft_model')
+      expect(await sent(naming).catch(String)).to.include('does not support adapters, draft_model')
       const image = [{ role: 'user', content: [{ type: 'image_url', image_url: { url: 'some/file' } }] }]
       expect(await sent({ ...known, messages: image }).catch(({ code }) => code)).to.equal('E_MODEL_INPUT')
     } finally {
@@ -68,7 +68,7 @@ describe('an Ollama server', () => {
       odd: 1,
     }
     for (const [field, value] of Object.entries(refused))
-      expect(await ask({ [field]: value }).catch(String)).to.match(new RegExp(`cannot honour.* ${field}`))
+      expect(await ask({ [field]: value }).catch(String)).to.match(new RegExp(`does not support.* ${field}`))
   })
 
   it('accepts the fields of ordinary clients that cannot change an answer', async () => {

@@ -61,7 +61,7 @@ describe('verifyCertificate', () => {
       })
 
       it('refuses the signature of somebody who is no validator, though the others were enough', () => {
-        refused(certify(mesh, decision, [0, 1, 2, 9]), /no validator of this height/)
+        refused(certify(mesh, decision, [0, 1, 2, 9]), /not a validator at this height/)
       })
 
       it('refuses signatures for another height, round, value or mesh', () => {

@@ -79,7 +79,7 @@ describe('an exported epoch of a real chain', () => {
       const { value, round } = changing.certificate!
       const old = changing.certify(value, { signers: before, round })
       const forged = encodeExport({ ...content, certificate: encodeCertificate({ ...old, height }) })
-      assertRefused(() => verifyEpochFile(forged, by), 'E_LIGHT_CERTIFICATE', /no validator of this height/)
+      assertRefused(() => verifyEpochFile(forged, by), 'E_LIGHT_CERTIFICATE', /not a validator at this height/)
     },
   )
 

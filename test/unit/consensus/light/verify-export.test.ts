@@ -56,7 +56,7 @@ describe('verifyExport', () => {
   })
 
   it('trusts no genesis for being in the file', async () => {
-    const error = assertRefused(() => verifyExport(bytes, { now }), 'E_LIGHT_UNTRUSTED', /nothing but the file says/)
+    const error = assertRefused(() => verifyExport(bytes, { now }), 'E_LIGHT_UNTRUSTED', /nothing trusted was given/)
     assert.match(error.hint!, /--genesis/)
     assertRefused(() => verifyExport(bytes, { ...genesis, mesh: cidOf(lightGenesis(8)) }), 'E_LIGHT_MESH')
   })
@@ -136,7 +136,7 @@ describe('verifyExport', () => {
       { ...seventh.certificate, height: 8 },
     ]) {
       const other = encodeExport({ ...file, certificate: encodeCertificate(certificate) })
-      assertRefused(() => verifyExport(other, genesis), 'E_LIGHT_CERTIFICATE', /is of another/)
+      assertRefused(() => verifyExport(other, genesis), 'E_LIGHT_CERTIFICATE', /belongs to another epoch/)
     }
     const short = certify(chain.mesh, seventh.certificate, [0, 1])
     const other = encodeExport({ ...file, certificate: encodeCertificate(short) })
@@ -148,7 +148,11 @@ describe('verifyExport', () => {
     const [header, ...lists] = dagCbor.decode<Uint8Array[]>(file.epoch)
     for (let i = 0; i < 5; i++) {
       const epoch = dagCbor.encode([header, ...lists.with(i, dagCbor.encode([Uint8Array.of(1)]))])
-      assertRefused(() => verifyExport(encodeExport({ ...file, epoch }), genesis), 'E_LIGHT_CHAIN', /were decided on/)
+      assertRefused(
+        () => verifyExport(encodeExport({ ...file, epoch }), genesis),
+        'E_LIGHT_CHAIN',
+        /do not match its header/,
+      )
     }
     const state = Uint8Array.of(1, 2, 3)
     assertRefused(() => verifyExport(encodeExport({ ...file, state }), genesis), 'E_LIGHT_CHAIN', /state/)
@@ -191,7 +195,7 @@ describe('verifyExport', () => {
     still.epochs.push(third)
     const from2 = { checkpoint: { height: 2, cid: still.epochs[1]!.cid }, now, verify: verifyBytes }
     const file = direct(still, 3, 2)
-    assertRefused(() => verifyExport(file, from2), 'E_LIGHT_CHAIN', /in height and in time/)
+    assertRefused(() => verifyExport(file, from2), 'E_LIGHT_CHAIN', /its height or its time/)
   })
 
   it('refuses an epoch of another mesh, whoever signed it', () => {

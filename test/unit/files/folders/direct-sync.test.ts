@@ -141,7 +141,7 @@ describe('direct sync', () => {
       bay.remove('doc')
       await home.settle()
       await returnOnly(bay)
-      expect(bay.merger!.skipped.map(({ reason }) => reason).join()).to.match(/its deletion waits/)
+      expect(bay.merger!.skipped.map(({ reason }) => reason).join()).to.match(/its deletion is postponed/)
     })
 
     it('does not promise that an author will answer once it has been removed', async () => {

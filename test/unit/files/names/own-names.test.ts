@@ -15,6 +15,6 @@ describe('names of a cell', () => {
     const rows = ['alpha', 'site'].map((name) => ({ type: 'name' as const, name, versions: [version] }))
     const { imported, refused } = await own.import(rows)
     expect([imported, refused.map(({ name }) => name)]).to.deep.equal([1, ['alpha']])
-    expect(() => own.checkNew('alpha')).to.throw('alpha is a cell of the mesh')
+    expect(() => own.checkNew('alpha')).to.throw('alpha is the name of a cell')
   })
 })

@@ -31,7 +31,7 @@ describe('lists of pins', () => {
         line.type === 'refused' ? [`${line.line}: ${line.message}`.replace(/: Unexpected.*/, '')] : [],
       ),
     ).to.deep.equal([
-      '2: name: holds a tab (U+0009): leave that out',
+      '2: name: contains a tab (U+0009), which is not allowed',
       '3: the line is not UTF-8; save the list as UTF-8',
       '4: name: Too big: expected string to have <=255 characters',
       '5: the line does not begin with a CID, and is not JSON',

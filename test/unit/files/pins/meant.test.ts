@@ -29,7 +29,7 @@ describe('the pin that a name means', () => {
     expect(await contentMeant(client, 'papers/tax/2026.pdf')).to.equal('added/tax/2026.pdf')
     expect(await contentMeant(client, 'films/new')).to.equal('named/new')
     expect(await contentMeant(client, 'films/old')).to.equal('whole')
-    expect(await refusalOf(contentMeant(client, '/films'))).to.match(/^E_CID_INVALID: .*no pin is called so/)
+    expect(await refusalOf(contentMeant(client, '/films'))).to.match(/^E_CID_INVALID: .*no pin has that name/)
   })
 
   const pinsWith = (fields: Partial<PinDocument>) => () =>

@@ -61,7 +61,7 @@ describe('snapshot blocks', () => {
       await cell.using(async ({ renewed }) => expect(renewed).to.deep.equal([]))
       await rm(join(cell.path, 'log'), { recursive: true })
       await cell.using(async ({ blocks, renewed }) => {
-        expect(renewed[0]?.message).to.equal('the snapshots are those of another log')
+        expect(renewed[0]?.message).to.equal('the snapshots belong to another log')
         expect(await blocks.snapshots()).to.deep.equal([])
         await blocks.put(all(one))
         await blocks.keep({ index: 1, root: one.root.cid })

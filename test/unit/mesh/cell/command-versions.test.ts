@@ -132,7 +132,7 @@ describe('cell: commands of a later version', () => {
     const heard = { [OTHER]: announcedHeads(table) }
     const newcomer = at(SELF, heard)
     const refused = await newcomer.require(NEXT, 'greet').catch((error) => error)
-    expect(refused.message).to.include('has not told this node')
+    expect(refused.message).to.include('has not reported which version')
     const { hint } = await newcomer.require(NEXT + 1, 'later').catch((error) => error)
     expect(hint).to.include(OTHER).and.include(LOST)
     Object.assign(heard[OTHER], older.heads())

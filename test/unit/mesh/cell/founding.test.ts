@@ -93,7 +93,7 @@ describe('cell: its founding long after the genesis', () => {
     } as unknown as ConstructorParameters<typeof RaftIdentity>[0])
     expect(await identity.known()).to.equal(undefined)
     const joined = identity.join(stopped.signal)
-    expect((await told.promise).message).to.match(/it begins its cell 45 s after its start/)
+    expect((await told.promise).message).to.match(/it founds its cell 45 s after its start/)
     stopped.abort()
     expect(await joined).to.equal(undefined)
   })

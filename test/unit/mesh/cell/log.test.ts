@@ -258,7 +258,7 @@ describe('raft log', () => {
       })
       const error = await openRefused()
       expect(error.code).to.equal('E_CELL_LOG_CORRUPT')
-      expect(error.message).to.contain('entry 9 does not match its mark')
+      expect(error.message).to.contain('entry 9 does not match its checksum')
     })
 
     it('with an older version of a record come back: a head, or an entry of a suffix that was replaced', async () => {
@@ -267,7 +267,7 @@ describe('raft log', () => {
       const stale = { index: 12, term: 1, previousTerm: 1, kind: 'normal', data: new Uint8Array() } as const
       const kept = await cell.raw('log', (raw) => raw.get(fullKey('cell-entries', entryKey(12))))
       await putRecord('cell-entries', entryKey(12), entryFormat.encode(entryKey(12), stale))
-      expect((await openRefused()).message).to.contain('entry 12 does not follow')
+      expect((await openRefused()).message).to.contain('entry 12 does not continue')
       await cell.raw('log', (raw) => raw.put(fullKey('cell-entries', entryKey(12)), kept!))
       for (const key of HEAD_KEYS) {
         const sealed = (await cell.raw('log', (raw) => raw.get(fullKey('cell-log', key))))!

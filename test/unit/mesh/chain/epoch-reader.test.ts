@@ -12,7 +12,7 @@ describe('an export of the chain', () => {
     const error = await reader.export(4, 5).catch((thrown: unknown) => thrown)
     expect(error).to.include({
       code: 'E_INVALID_INPUT',
-      message: 'the way to epoch 4 cannot begin at epoch 5, after it',
+      message: 'the path to epoch 4 cannot begin at the later epoch 5',
     })
   })
 })

@@ -409,7 +409,7 @@ describe('the diagnosis of kairos recover', () => {
       expect(() => planFor(mesh(), accept({ generation: 1, members: ['stranger'] }))).to.throw('still answer: beta')
       expect(kinds(planFor(mesh(), { ...flags, displace: ['beta'] }))).to.deep.equal(['trust'])
       expect(() => planFor(mesh({ chain: { revoked: [{ peerId: 'stranger', cell: 'beta' }] } }), flags)).to.throw(
-        'no line revives',
+        'a recovery line cannot undo that',
       )
     })
 
@@ -461,7 +461,7 @@ describe('a member that has just rejoined a later generation', () => {
       members: { one: { seat: 'none', status: 'revoked', rights: [] } },
       cell: { leader: named(leader) },
       others: { friend: 1 },
-      chain: { problem: { code: 'E_SYNC_NOBODY', message: 'no connected node tells its epochs' } },
+      chain: { problem: { code: 'E_SYNC_NOBODY', message: 'no connected node serves epochs' } },
     })
 
   it('waits for the epochs of its leader before it signs a recovery of the chain', () => {

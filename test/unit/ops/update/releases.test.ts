@@ -201,7 +201,7 @@ describe('the releases in a node’s directory', () => {
 
   it('is not signed with fewer keys than the root demands', async () => {
     for (const name of ['key-1.pem', 'key-3.pem']) await rm(join(signers.directory, name))
-    expect((await openKeys(signers.directory).catch((error) => error)).message).to.include('has 1 of the root’s keys')
+    expect((await openKeys(signers.directory).catch((error) => error)).message).to.include('holds 1 of the root’s keys')
   })
 
   it('takes no file for a root that its own keys have not signed', async () => {

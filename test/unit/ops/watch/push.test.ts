@@ -57,6 +57,6 @@ describe('web push', () => {
       { vapid: keyPair(), transport, nowMs: 0 },
     ]
     const failure = await sendPush(to, { id: '1', text: 'x' }, sender, new AbortController().signal)
-    expect([failure, dialled]).to.eql([{ problem: 'its name leads to an address that is not public' }, []])
+    expect([failure, dialled]).to.eql([{ problem: 'its name resolves to an address that is not public' }, []])
   })
 })

@@ -103,26 +103,26 @@ describe('the file of a glyph', () => {
   for (const [text, message] of [
     ['', 'x.md: the file is empty'],
     ['# Box\n\nBreathe.', 'x.md:1: it does not begin with a line `---`'],
-    ['\n---\nname: a\n', 'x.md:2: the fields that begin here have no end: a second line `---`'],
+    ['\n---\nname: a\n', 'x.md:2: the fields that begin here lack the closing line `---`'],
     ['{"name": "a"\n\nBreathe.', 'x.md:1: the JSON that begins here has no end'],
     ['---\n---\nx', 'x.md:2: there are no fields'],
     ['---\nname: a\n---\n', 'x.md:4: there is no guidance below the fields'],
     ['---\nsymbol: a\n---\nx', 'x.md:2: name is missing'],
     ['---\nname: a\nharmny: b\n---\nx', 'x.md:3: a glyph has no field harmny'],
     ['---\nname: a\nconstructor: b\n---\nx', 'x.md:3: a glyph has no field constructor'],
-    ['---\nname: a\nName: b\n---\nx', 'x.md:3: name is there twice'],
+    ['---\nname: a\nName: b\n---\nx', 'x.md:3: name appears twice'],
     ['---\nname: a\nlanguages:\n\t- de\n---\nx', 'x.md:4: Tabs are not allowed as indentation'],
-    ['---\nname: &a a\nsymbol: *a\n---\nx', 'x.md:3: *a stands for something else: write that'],
-    ['---\nname: a\nmedia: ../../secret\n---\nx', 'x.md:3: media is no plain file name'],
-    ['---\nname: a\nmedia: [x.png, X.PNG]\n---\nx', 'x.md:3: media has one name twice'],
+    ['---\nname: &a a\nsymbol: *a\n---\nx', 'x.md:3: the YAML alias *a is not supported; write out its value'],
+    ['---\nname: a\nmedia: ../../secret\n---\nx', 'x.md:3: media is not a plain file name'],
+    ['---\nname: a\nmedia: [x.png, X.PNG]\n---\nx', 'x.md:3: media lists a name twice'],
     ['---\nname: a\n---\n\nx\ny \u001b[2J', 'x.md:6: the guidance holds a control character (U+001B)'],
     [
       '---\nname: a\nauthor: Jane\n---\nx',
-      'x.md:3: author is the node that signs, and comes with its signature: leave it out, or name people in the guidance',
+      'x.md:3: author is set by the node that signs the glyph; leave it out, and name people in the guidance instead',
     ],
     ['---\nname: Box #2\n---\nx', 'x.md:2: # would begin a comment'],
     ['---\nname: a\nsymbol: #\n---\nx', 'x.md:3: # would begin a comment'],
-    ['---\nname: a\nguidance: b\n---\nx', 'x.md:3: there is guidance here, and below the fields'],
+    ['---\nname: a\nguidance: b\n---\nx', 'x.md:3: the guidance is given twice, in this field and below the fields'],
   ] as const)
     it(`is refused with its line: ${message}`, () => expect(refusal(text)).to.equal(message))
 

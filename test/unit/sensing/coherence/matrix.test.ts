@@ -87,7 +87,9 @@ describe('coherence analyze: many columns', () => {
     const text = csv(['t', 'who', 'a', 'b', 'gap'], [[0, 'x', 1, 2, ''], [1, 'x', 2, 3, 4]]) // oxfmt-ignore
     const { columns, warnings } = await analyzed(text, { matrix: true, timeColumn: 't' })
     expect(columns).to.deep.equal(['a', 'b'])
-    expect(warnings).to.deep.equal(['left out, as their first row is empty: gap; name columns to have them all'])
+    expect(warnings).to.deep.equal([
+      'these columns were left out, because their first row is empty: gap; name the columns to include them',
+    ])
     const lines = '{"a":1,"b":2,"who":"x"}\n{"b":4,"a":3}\n'
     expect((await analyzed(lines, { matrix: true })).pairs[0]!.magnitudeSquared).to.be.closeTo(1, 1e-12)
   })
@@ -113,7 +115,7 @@ describe('coherence analyze: many columns', () => {
     const many = await refusal(csv(wide.names, wide.rows), { matrix: true })
     expect([many.code, many.message]).to.deep.equal([
       'E_MATRIX_SIZE',
-      '513 columns are more than the 512 of one matrix',
+      '513 columns are too many; a matrix can have at most 512',
     ])
     const long = { matrix: true, block: 2 ** 20, rateHz: 1, omega: 1 }
     expect(await refusal('a,b,c,d,e\n1,2,3,4,5\n', long)).to.include({ code: 'E_MATRIX_SIZE' })

@@ -293,7 +293,7 @@ describe('coherence: recordings as people save them', () => {
       { header: null },
       TIMED,
       'E_INPUT_COLUMN',
-      /^line 1: there is no column "température", nor a header$/,
+      /^line 1: there is no column "température", because the file has no header$/,
     ],
     'a column without a number': [
       { value: () => '' },

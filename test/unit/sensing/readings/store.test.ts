@@ -63,7 +63,7 @@ describe('a span of readings', () => {
     const { handIn, hooks, missing } = siteAndCell()
     await assert.rejects(missing({}), { code: 'E_NOT_KEPT' })
     hooks.open = async () => toBytes(series(3))
-    await assert.rejects(missing({}), /cellar has readings that its cell has not taken yet/)
+    await assert.rejects(missing({}), /cellar has readings that its cell has not stored yet/)
     await handIn(series(0))
     assert.deepEqual(await missing({}), [])
   })
@@ -127,8 +127,11 @@ describe('handing in readings', () => {
 
   const other = { site: peerIdFromPrivateKey(OTHER_KEY).toString(), key: OTHER_KEY.publicKey.raw }
   const WRONG_ROOTS = {
-    'leaves out a year': [({ entries }) => ({ entries: entries.slice(1) }), /does not just add/],
-    'changes a sum': [({ entries }) => ({ entries: entries.map((one) => ({ ...one, sum: 1 })) }), /does not just add/],
+    'leaves out a year': [({ entries }) => ({ entries: entries.slice(1) }), /in other ways than by adding/],
+    'changes a sum': [
+      ({ entries }) => ({ entries: entries.map((one) => ({ ...one, sum: 1 })) }),
+      /in other ways than by adding/,
+    ],
     'starts over': [() => ({ previous: null }), /does not follow/],
     'is dated back': [({ atMs }) => ({ atMs: atMs - DAY_MS }), /its time/],
     'has another name': [() => ({ siteName: 'attic' }), /only its own/],

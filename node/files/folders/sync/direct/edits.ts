@@ -145,8 +145,8 @@ export class Edits {
       if (content.kind === 'file' && content.isLink) return 'it is a symbolic link'
       if (handed.get(path)?.revision !== undefined) return undefined
       if (content.kind === 'file' && content.size > 0 && gone.has(keyOf(content))) return 'a file was renamed to it'
-      if (path.length > MAX_PATH_CHARS) return 'its path is too long to be handed over'
-      return room-- > 0 ? undefined : 'devices hand at most 10,000 paths to each other'
+      if (path.length > MAX_PATH_CHARS) return 'its path is too long for direct sync'
+      return room-- > 0 ? undefined : 'devices exchange at most 10,000 paths directly'
     }
     const reasons = edits.toSorted((a, b) => a.path.length - b.path.length).map((edit) => [edit.path, reasonFor(edit)])
     return new Map(reasons.filter((entry): entry is [string, string] => entry[1] !== undefined))

@@ -108,7 +108,7 @@ export class Taker {
             : verdict === 'needs a version'
               ? `${name} has deleted or replaced it`
               : isNew && room-- <= 0
-                ? 'devices hand at most 10,000 paths to each other'
+                ? 'devices exchange at most 10,000 paths directly'
                 : verdict === 'take' && this.#findObstacle(path, revision, chosen)
       if (reason) this.left.set(path, reason)
       else if (verdict === 'join') {
@@ -135,7 +135,7 @@ export class Taker {
       // A disk that folds case needs the old name free.
       for (const from of leaving.get(keyOf(content))?.filter((old) => folded(old) !== folded(path)) ?? []) {
         chosen.delete(from)
-        this.left.set(from, `it keeps its old name until ${path} can be made`)
+        this.left.set(from, `it keeps its old name until ${path} can be created`)
         if (chosen.has(path)) chosen.get(path)!.from = from
       }
       leaving.delete(keyOf(content))
