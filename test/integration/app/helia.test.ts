@@ -153,7 +153,7 @@ describe('the Helia of an embedded node', function () {
     const { url, token } = await endpointOf(stage.path('full'))
     const request = { method: 'POST', headers: { authorization: `Bearer ${token}` } }
     const answer = await fetch(`${url}/api/v0/pin/add?arg=${cid}&recursive=false`, request)
-    expect(await answer.text()).to.include('already pinned with all')
+    expect(await answer.text()).to.include('already pinned recursively')
     expect((await helia.pins.get(cid)).depth).to.equal(Infinity)
   })
 

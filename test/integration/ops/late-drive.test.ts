@@ -93,13 +93,13 @@ describe('a node on drives that are mounted late', () => {
     await node.stop()
   })
 
-  it('sets aside a link that broken symbolic link and the store of another node, but only on request', async () => {
+  it('sets aside a link that leads nowhere and the store of another node, but only on request', async () => {
     await stage.did('d', ['init', '--profile', 'test'])
     await (await stage.run('d')).stop()
     for (const name of ['db', 'memory']) await rm(stage.path('d', name), { recursive: true })
     await cp(stage.path('b', 'db'), stage.path('d', 'db'), { recursive: true })
     await symlink(stage.path('nowhere'), stage.path('d', 'memory'))
-    expect((await stage.refusal('d')).stderr).to.match(/store db of the node 12D3.*broken symbolic link/s)
+    expect((await stage.refusal('d')).stderr).to.match(/store db of the node 12D3.*leads nowhere/s)
     expect((await stage.kairos('d', ['recover', '--new-store', 'db', '--yes'])).code).to.equal(6)
     expect(await stage.did('d', ['recover', '--new-store', 'db', 'memory', '--yes'])).to.match(/db.old-1.*memory.old-1/)
     await (await stage.run('d')).stop()

@@ -47,7 +47,7 @@ describe('the tree of proofs', () => {
 
   it('takes no opening of another entry, and none with another value', () => {
     const path = proofOf(provable, NAME)
-    expect(() => entryIn(top, 'feature/names/n8', path)).to.throw('another entry')
+    expect(() => entryIn(top, 'feature/names/n8', path)).to.throw('a different entry')
     const forged = Uint8Array.of(...path.at(-1)!.slice(0, -1), 0)
     expect(() => entryIn(top, NAME, [...path.slice(0, -1), forged])).to.throw()
   })
