@@ -311,7 +311,7 @@ describe('coherence: recordings as people save them', () => {
       { separator: ';', value: (v) => `1,${Math.round(v / 2)}` },
       TIMED,
       'E_INPUT_NUMBER',
-      /^line 2: température "1,\d{3}" can be 1\.\d{3} or 1\d{3}$/,
+      /^line 2: température "1,\d{3}" is ambiguous: it can mean 1\.\d{3} or 1\d{3}$/,
     ],
     'times that go backward': [
       { time: (s, k) => `${k === 9 ? s - 120 : s}` },
