@@ -234,7 +234,7 @@ describe('the page, on a mesh of two nodes', function () {
     await sees('The entry is genuine.')
     await looking.inspect('journal-proof')
     await choose(proof.replace('\nindex ', '\nindex 1'))
-    await sees(/^Proof: entry \d+ is not the one/)
+    await sees(/^Proof: entry \d+ does not match the journal/)
     assert.equal(await page.getByText('The entry is genuine.').count(), 0)
   })
 

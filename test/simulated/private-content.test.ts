@@ -150,7 +150,9 @@ describe('content beside other operators', function () {
     await mesh.did('friend', 'name', 'set', 'gift', secret, '--share', 'home')
     await mesh.succeeds('desk', 'cat', '@friend/gift')
     for (const flag of ['--with', '--share'])
-      expect((await mesh.kairos('desk', 'pin', 'add', '@friend/gift', flag, 'friend')).stderr).to.match(/cell’s\s+own/)
+      expect((await mesh.kairos('desk', 'pin', 'add', '@friend/gift', flag, 'friend')).stderr).to.match(
+        /belongs\s+to\s+somebody\s+else/,
+      )
     const mirrored = await mesh.kairos('desk', 'name', 'set', 'mirror', '@friend/gift', '--share', 'friend')
     expect(mirrored.stderr).to.match(/private\s+content/)
     await refused('friend', secret)

@@ -34,7 +34,7 @@ export async function listen(server: Server, { name, host, port, remedy }: Place
   } catch (cause) {
     if (codeOf(cause) === 'EADDRINUSE')
       throw new CodedError('E_PORT_TAKEN', `port ${port}${host ? ` of ${host}` : ''} is in use by another program`, {
-        hint: remedy ? `stop that program, or ${remedy}` : `choose another one with ${name}.port`,
+        hint: remedy ? `stop that program, or ${remedy}` : `choose another port with ${name}.port`,
         details: { kind: 'taken-port', subject: `${name}.port` },
         cause,
       })

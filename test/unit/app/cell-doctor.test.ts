@@ -46,7 +46,13 @@ describe('doctor on the cell', () => {
       /is damaged; rebuilt/,
       /disk may be failing/,
     ],
-    ['a log that grows', 'cell log', [{ appliedIndex: 300_000 }], /299990 entries .* keeps growing/, /kairos cell snapshot/],
+    [
+      'a log that grows',
+      'cell log',
+      [{ appliedIndex: 300_000 }],
+      /299990 entries .* keeps growing/,
+      /kairos cell snapshot/,
+    ],
     ['traps', 'cell engine', [{ counters: { ...WELL.counters, traps: 1 } }], /trapped 1 time /, /--bundle/],
   ] as const
   for (const [what, check, [status, rows], message, remedy] of BAD)
