@@ -28,7 +28,9 @@ const carried = new Set<Action>()
 let pressed: Element | null = null
 addEventListener(
   'click',
-  ({ target }) => {
+  ({ target, detail }) => {
+    // Whoever goes on has seen a success. A failure stays until it is dismissed.
+    for (const action of carried) if (detail < 2 && !action.isBusy && !action.error) action.clear()
     pressed = (target as Element).closest('button')
     setTimeout(() => (pressed = null))
   },

@@ -1,6 +1,7 @@
 import type { ErrorDetails } from '../../../../protocols/shared/errors.ts'
 import type { DocumentOf, GivenParams, Route, RowOf } from '../../../base/http/route.ts'
 import { FrameReader, FRAMES_HEADER } from '../../../base/http/frames.ts'
+import type { showCell } from '../../../mesh/cell/routes.ts'
 import { addressOf } from './address.ts'
 import { events } from './events.ts'
 import { inPageWords } from './refusals.ts'
@@ -105,7 +106,8 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
   const mayBeStale = !withoutStale.has(route) && !/[?&]stale=/.test(path)
   const isStale = mayBeStale && events.noQuorumSince !== undefined
   try {
-    return await request(isStale ? `${path}${path === route ? '?' : '&'}stale=true` : path, init)
+    const answer = request(isStale ? `${path}${path === route ? '?' : '&'}stale=true` : path, init)
+    return await (mayBeStale && !isStale ? whileQuorate(answer) : answer)
   } catch (error) {
     if (isStale && (error as ApiError).details?.subject === 'stale') withoutStale.add(route)
     else if (lacksQuorum(error) && mayBeStale && !isStale) void awaitQuorum(path)
@@ -117,6 +119,23 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
 /** The routes that have refused the parameter `stale`. */
 const withoutStale = new Set<string>()
 const QUORUM_AGAIN_MS = 2000
+
+const PATIENCE_MS = 700
+/** Slow reads share one question about the cell. */
+let askedCell: Promise<DocumentOf<typeof showCell>> | undefined
+
+/** The node waits seconds for a quorum before it refuses a read, but it can say at once that its voters are away. */
+function whileQuorate(answer: Promise<Response>): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(async () => {
+      askedCell ??= request('/api/v1/cell', {}).then((response) => response.json())
+      const cell = await askedCell.catch(() => undefined)
+      askedCell = undefined
+      if (cell?.hasQuorum === false) reject(new ApiError('E_NO_QUORUM', ''))
+    }, PATIENCE_MS)
+    void answer.then(resolve, reject).finally(() => clearTimeout(timer))
+  })
+}
 
 function lacksQuorum(error: unknown): boolean {
   return error instanceof ApiError && error.code === 'E_NO_QUORUM'

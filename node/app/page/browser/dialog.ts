@@ -32,6 +32,8 @@ export abstract class Dialog extends PageElement {
     addEventListener('hashchange', this.#follow)
     await this.updateComplete
     this.querySelector('dialog')?.showModal()
+    // The browser would choose the button Close, which the first typed space presses.
+    this.querySelector<HTMLElement>('.field > :read-write')?.focus()
   }
 
   close(): void {

@@ -68,6 +68,12 @@ export const deContent = {
     'Unbestätigte Zeilen stammen aus einer Sicherung und geben erst nach `kairos share confirm` Zugriff.',
   'Shared with': 'Geteilt mit',
   'To end it': 'Zum Beenden',
+  'Share with {0}': 'Mit {0} teilen',
+  '{0} can then read {1}, and can keep it after the share ends.':
+    '{0} kann {1} dann lesen und auch nach dem Ende der Freigabe behalten.',
+  'It is shared.': 'Es ist geteilt.',
+  'The copy of {0} is then released by: {1}.': 'Die Kopie von {0} wird dann aufgegeben von: {1}.',
+  'The function {0} is then removed with all its versions.': 'Die Funktion {0} wird dann mit allen Versionen entfernt.',
   'End the share': 'Freigabe beenden',
   'always shared': 'immer geteilt',
   unconfirmed: 'unbestätigt',

@@ -147,6 +147,7 @@ export const de = {
     'Rolle {0}, Zelle {1}, Version {2}, läuft seit {3}, {4} Speicher',
   Addresses: 'Adressen',
   Health: 'Zustand',
+  'See the motion': 'Zum Antrag',
   'If this machine died now': 'Wenn dieser Rechner jetzt ausfiele',
   check: 'Prüfung',
   checks: 'Prüfungen',

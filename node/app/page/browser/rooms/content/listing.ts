@@ -101,10 +101,14 @@ async function measure(entries: Entry[], isAll: boolean): Promise<Listing> {
 
 const sizeOf = ({ type, size, dagSize }: StatDocument): number => (type === 'directory' ? dagSize : size)
 
-/** Glyphs, sessions and models have rooms of their own, and the versions of folders and tenants are encrypted. */
-function isManaged({ metadata, claims }: PinDocument): boolean {
+/**
+ * Glyphs, sessions, models and readings have rooms of their own, and the versions of folders and tenants are encrypted.
+ * A data set that another owner shares is named `@CELL/NAME`, and is there to be read.
+ */
+function isManaged({ name, metadata, claims }: PinDocument): boolean {
   if (['glyph', 'practice', 'model'].includes(metadata['type'] ?? '')) return true
-  return claims?.every(({ kind }) => kind === 'glyph' || kind === 'folder' || kind === 'host') === true
+  const kinds = ['glyph', 'folder', 'readings', ...(name.startsWith('@') ? [] : ['host'])]
+  return claims?.every(({ kind }) => kinds.includes(kind)) === true
 }
 
 export function entriesOfPin(pin: PinDocument): Entry[] {

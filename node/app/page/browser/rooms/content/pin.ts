@@ -2,6 +2,7 @@ import { html, nothing, type TemplateResult } from 'lit'
 import type { addPin, getPin, recoverPins, showPinStatus } from '../../../../../files/pins/routes.ts'
 import { allNamesOf } from '../../../../../files/pins/marks/pin-names.ts'
 import type { PinCopy, PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
+import type { showValidators } from '../../../../../mesh/chain/routes.ts'
 import { Action, type Field } from '../../action.ts'
 import { get, post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
@@ -30,6 +31,7 @@ export class PinDialog extends Dialog {
     },
     { on: ['pin'], restMs: 1000, everyMs: 5000 },
   )
+  readonly #operators = new Live(this, (signal) => get<typeof showValidators>('/api/v1/validators', {}, signal))
   readonly #doing = new Action(this)
 
   constructor(place: Place, canChange: boolean) {
@@ -53,6 +55,7 @@ export class PinDialog extends Dialog {
     return html`<p><code>${pin.cid}</code></p>
       ${others.length === 0 ? nothing : html`<p>${t('The same content is also called {0}, and shares these copies.', list(others))}</p>`}
       ${keepersOf(pin) && html`<p>${keepersOf(pin)}</p>`} ${problem(error)}
+      ${pin.share && html`<p>${t('Shared with')}: ${list(pin.share)}</p>`}
       <h3>${t('Copies')}</h3>
       <ul class="copies">
         ${copiesOf(status)} ${hosts.map((host) => html`<li class="good">${host} ${t('has it')}</li>`)}
@@ -88,7 +91,26 @@ export class PinDialog extends Dialog {
         <p class="quiet">${t('-1 means every node')}</p>
         <button>${t('Save')}</button>
       </form>
-      ${remove(t('Unpin…'), false)}`
+      ${this.#sharing(pin)} ${remove(t('Unpin…'), false)}`
+  }
+
+  #sharing(seen: PinDocument): TemplateResult | typeof nothing {
+    const { share = [] } = seen
+    const self = this.#self.value
+    const all = this.#operators.value?.operators.map(({ name }) => name) ?? []
+    const others = all.filter((cell) => cell !== self?.cell && !share.includes(cell))
+    if (!may(self, 'share.write') || share.includes('mesh') || others.length === 0) return nothing
+    const button = (cell: string) => {
+      const work = async () => {
+        // The parameter replaces the audience, which may have changed meanwhile.
+        const { share: now = [] } = await unchanged(seen, this.heading())
+        await post<typeof addPin>('/api/v1/pins/add', { path: seen.cid, share: [...now, cell], keepExpiry: true })
+      }
+      const verb = t('Share with {0}', cell)
+      const loss = t('{0} can then read {1}, and can keep it after the share ends.', cell, this.heading())
+      return this.#doing.button(`${verb}…`, work, { ask: { loss, verb }, done: () => t('It is shared.'), class: '' })
+    }
+    return html`<p class="actions">${others.map(button)}</p>`
   }
 
   async #save(field: Field, seen: PinDocument, name: string): Promise<void> {

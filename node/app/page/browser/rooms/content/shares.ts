@@ -1,4 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit'
+import type { removeFunction } from '../../../../../compute/functions/routes.ts'
+import type { listFolders } from '../../../../../files/folders/device/routes.ts'
+import type { unpublishName } from '../../../../../files/names/routes.ts'
 import type { addPin } from '../../../../../files/pins/routes.ts'
 import type { endShare, listShares, ShareRow } from '../../../../../mesh/shares/routes.ts'
 import { get, post } from '../../api.ts'
@@ -8,6 +11,7 @@ import { Live } from '../../live.ts'
 import { missing, problem, Room, withCommands } from '../../room.ts'
 import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
+import { folderPath } from './listing.ts'
 
 const MAX_ROWS = 1000
 
@@ -34,6 +38,7 @@ class ShareList extends Room {
     async (signal) => (await get<typeof listShares>('/api/v1/shares', {}, signal)).shares,
     { on: ['pin', 'name'], everyMs: 5000, isCostly: true },
   )
+  readonly #folders = new Live(this, (signal) => get<typeof listFolders>('/api/v1/folders', {}, signal))
   readonly #ending = new Action(this)
 
   override render(): TemplateResult | typeof nothing {
@@ -47,27 +52,48 @@ class ShareList extends Room {
       ${this.#ending.result}
       ${tableOf(
         [t('Name'), t('Kind'), t('Shared with'), t('To end it')],
-        shown.map((one) => [nameOf(one), one.kind, readersOf(one), this.#end(one)]),
+        shown.map((one) => [html`<bdi title=${one.name}>${this.#nameOf(one)}</bdi>`, one.kind, readersOf(one), this.#end(one)]),
       )}
       ${value.length > MAX_ROWS ? html`<p class="quiet">${t('{0} more', count(value.length - MAX_ROWS))}</p>` : nothing}`
   }
 
-  #end({ kind, name, label, audience, end, isRemovable }: ShareRow): TemplateResult {
-    if (end === null) return html`<span class="quiet">${t('always shared')}</span>`
-    const isPublicPin = kind === 'public' && !name.startsWith('@')
-    if (!this.canChange || !(isRemovable || isPublicPin)) return html`<code>${end}</code>`
-    const work = (): Promise<unknown> =>
-      isPublicPin
-        ? post<typeof addPin>('/api/v1/pins/add', { path: name, public: false, keepExpiry: true })
-        : post<typeof endShare>('/api/v1/shares/rm', { kind, name })
-    const loss = t('{0} can then no longer be read by: {1}.', label ?? name, audience.join(', '))
+  /** The home cell knows a folder only by its id, but this node may be one of its devices. */
+  #nameOf({ name, label }: ShareRow): string {
+    const folder = this.#folders.value?.folders.find(({ id }) => id === name)
+    return folder?.name ?? (label || (/^ba[a-z2-7]{50,}$/.test(name) ? shortCid(name) : name))
+  }
+
+  #end(row: ShareRow): TemplateResult {
+    if (row.end === null) return html`<span class="quiet">${t('always shared')}</span>`
+    const work = this.canChange ? endingOf(row) : undefined
+    if (work === undefined) return html`<code>${row.end}</code>`
+    const [name, others] = [this.#nameOf(row), row.audience.join(', ')]
+    const loss =
+      row.kind === 'copy'
+        ? t('The copy of {0} is then released by: {1}.', name, others)
+        : row.kind === 'function'
+          ? t('The function {0} is then removed with all its versions.', name)
+          : t('{0} can then no longer be read by: {1}.', name, others)
     const options = { ask: { loss, verb: t('End the share') }, done: () => t('The share has ended.'), class: 'link' }
     return this.#ending.button(t('End the share'), work, options)
   }
 }
 
-function nameOf({ name, label }: ShareRow): TemplateResult {
-  return html`<bdi title=${name}>${label ?? (/^ba[a-z2-7]{50,}$/.test(name) ? shortCid(name) : name)}</bdi>`
+/** Does what the row's command does. Removing a member, a space or a pin ends more than a share, so it has no button here. */
+function endingOf({ kind, name, audience, end, isRemovable }: ShareRow): (() => Promise<unknown>) | undefined {
+  if (isRemovable) return () => post<typeof endShare>('/api/v1/shares/rm', { kind, name })
+  const [, verb, subverb, subject = '', part = ''] = end!.split(' ')
+  const change = kind === 'copy' ? { without: audience } : { public: false }
+  const endings: Record<string, () => Promise<unknown>> = {
+    'pin add': () => post<typeof addPin>('/api/v1/pins/add', { path: name, ...change, keepExpiry: true }),
+    'name unpublish': () => post<typeof unpublishName>('/api/v1/names/unpublish', { name: subject }),
+    'function rm': () => post<typeof removeFunction>('/api/v1/functions/remove', { name }),
+    'folder hosts': () => post(folderPath(name, 'hosts'), { with: [] } as never, 'PUT'),
+    'folder unlink': () => post(folderPath(subject, 'links', part), {} as never, 'DELETE'),
+    'folder unshare': () => post(folderPath(name, 'nodes', part), {} as never, 'DELETE'),
+  }
+  // The row of a restored folder stands for all its devices, and names none.
+  return part === 'NODE' ? undefined : endings[`${verb} ${subverb}`]
 }
 
 function readersOf({ audience, isUnconfirmed }: ShareRow): TemplateResult {

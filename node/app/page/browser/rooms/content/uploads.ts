@@ -43,6 +43,7 @@ class ContentUploads extends PageElement {
   override disconnectedCallback(): void {
     super.disconnectedCallback()
     uploads.removeEventListener('change', this.#update)
+    uploads.forget((upload) => isHeld(upload) || isSaved(upload))
     // A failure may have come just as the person was leaving.
     const failed = this.#shownFailures.filter((upload) => uploads.all.includes(upload))
     if (failed.length > 0) this.#report(failed, async () => throwFor(failed))

@@ -19,6 +19,8 @@ export function isOver({ id, kind }: Alert, { status }: OverviewData, nodes: rea
   return kind === 'member-down' && nodes.some(isBack)
 }
 
+export const voteLink = (): TemplateResult => html`<a href="#/chain">${t('See the motion')}</a>`
+
 /** The alerts that fire, with what to do. It shows nothing while there are none. */
 class AlertList extends Room {
   static override properties = { ...Room.properties, firing: { attribute: false } }
@@ -40,7 +42,7 @@ class AlertList extends Room {
       <p><strong>${title}</strong>${text.slice(title.length)}</p>
       <p class="quiet">
         ${t('Since {0}.', date(sinceMs))} ${isSilenced ? t('It is silenced.') : nothing}
-        ${withCommands(action.startsWith('kairos ') ? t('Run `{0}`.', action) : sentence(action))}
+        ${action.includes('validator vote') ? voteLink() : withCommands(action.startsWith('kairos ') ? t('Run `{0}`.', action) : sentence(action))}
       </p>
       ${this.canChange && !isSilenced ? this.#silencing.button(t('Silence for two hours'), silence) : nothing}
     </div>`

@@ -116,6 +116,8 @@ export interface Note {
   /** `bad` needs somebody now, `watch` is worth a look, `quiet` is only good to know. */
   tone: (typeof TONES)[number]
   text: string
+  /** Whether it asks for a vote, which the room Chain takes. */
+  isVote?: true
 }
 
 export interface Overview {
@@ -154,9 +156,9 @@ export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Ove
 function findingsOf({ status: { warnings, caveats = [] }, firing }: OverviewData, { problems }: Health): Note[] {
   const untold = problems.filter(({ message }) => !firing.some(({ text }) => text.endsWith(message)))
   return [
-    ...untold.map(({ check, ok, message }): Note => ({
+    ...untold.map(({ check, ok, message, isRisk }): Note => ({
       tone: ok ? 'watch' : 'bad',
-      text: `${check}: ${message}`,
+      text: `${isRisk ? t('If this machine died now') : check}: ${message}`,
     })),
     ...warnings.filter((text) => !caveats.includes(text)).map((text): Note => ({ tone: 'quiet', text })),
   ]
@@ -164,7 +166,11 @@ function findingsOf({ status: { warnings, caveats = [] }, firing }: OverviewData
 
 function waitingOf({ status: { waiting = [] }, firing }: OverviewData): Note[] {
   const untold = waiting.filter(({ message }) => !firing.some(({ text }) => text.endsWith(message)))
-  return untold.map((one) => ({ tone: 'quiet', text: describeWaiting(one)[1] }))
+  return untold.map((one) =>
+    one.about?.kind === 'motion'
+      ? { tone: 'quiet', text: one.message, isVote: true }
+      : { tone: 'quiet', text: describeWaiting(one)[1] },
+  )
 }
 
 function problemsOf({ status: { ready, reasons, chain, cells, warnings, caveats = [] } }: OverviewData): Note[] {

@@ -17,7 +17,7 @@ import { isExcluded, missing, problemOfPart, Room, sentence, withCommands } from
 import { figure, syncFigures } from '../../sync-figures.ts'
 import { followSync, LANGUAGE, toneOf } from '../../sync.ts'
 import '../../light/panel.ts'
-import { isOver } from './alerts.ts'
+import { isOver, voteLink } from './alerts.ts'
 import './ask.ts'
 import './picture.ts'
 import type NodeDialog from './node.ts'
@@ -258,7 +258,7 @@ function unlistedIn(overview: { peers: readonly unknown[]; total: number } | und
 function words({ title, tone, notes }: Overview): TemplateResult {
   return html`<h1 class=${tone}>${title}</h1>
     <ul>
-      ${notes.map(({ tone, text }) => html`<li class=${tone}>${withCommands(sentence(text))}</li>`)}
+      ${notes.map(({ tone, text, isVote }) => html`<li class=${tone}>${withCommands(sentence(text))} ${isVote && voteLink()}</li>`)}
     </ul>`
 }
 
