@@ -52,7 +52,12 @@ class ShareList extends Room {
       ${this.#ending.result}
       ${tableOf(
         [t('Name'), t('Kind'), t('Shared with'), t('To end it')],
-        shown.map((one) => [html`<bdi title=${one.name}>${this.#nameOf(one)}</bdi>`, one.kind, readersOf(one), this.#end(one)]),
+        shown.map((one) => [
+          html`<bdi title=${one.name}>${this.#nameOf(one)}</bdi>`,
+          one.kind,
+          readersOf(one),
+          this.#end(one),
+        ]),
       )}
       ${value.length > MAX_ROWS ? html`<p class="quiet">${t('{0} more', count(value.length - MAX_ROWS))}</p>` : nothing}`
   }
