@@ -35,14 +35,14 @@ class AlertList extends Room {
     </section>`
   }
 
-  #item({ id, text, action, severity, sinceMs, isSilenced }: Alert): TemplateResult {
+  #item({ id, kind, text, action, severity, sinceMs, isSilenced }: Alert): TemplateResult {
     const silence = () => post<typeof silenceAlert>('/api/v1/alerts/silence', { id, forSeconds: SILENCE_S })
     const title = TITLE.exec(text)?.[0] ?? ''
     return html`<div class="problem alert ${isSilenced ? 'info' : severity}">
       <p><strong>${title}</strong>${text.slice(title.length)}</p>
       <p class="quiet">
         ${t('Since {0}.', date(sinceMs))} ${isSilenced ? t('It is silenced.') : nothing}
-        ${action.includes('validator vote') ? voteLink() : withCommands(action.startsWith('kairos ') ? t('Run `{0}`.', action) : sentence(action))}
+        ${kind === 'motion' ? voteLink() : withCommands(action.startsWith('kairos ') ? t('Run `{0}`.', action) : sentence(action))}
       </p>
       ${this.canChange && !isSilenced ? this.#silencing.button(t('Silence for two hours'), silence) : nothing}
     </div>`
