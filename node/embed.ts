@@ -2,9 +2,9 @@
 import type { KairosNode } from './app/library/node/kairos-node.ts'
 import type { FoundOptions, InvitedOptions, JoinOptions, OpenOptions } from './app/library/node/options.ts'
 
-let loading: Promise<typeof import('./app/start/embedded.ts')> | undefined
+let loading: Promise<typeof import('./bring-up.ts')> | undefined
 /** One promise serves all calls, so that nodes start in the order of their calls. */
-const load = (): NonNullable<typeof loading> => (loading ??= import('./app/start/embedded.ts'))
+const load = (): NonNullable<typeof loading> => (loading ??= import('./bring-up.ts'))
 
 /** Founds a mesh with a full node, and starts it. If the directory has its node already, that one is started. */
 export async function foundMesh(options: FoundOptions): Promise<KairosNode> {

@@ -58,8 +58,7 @@ export function createCellOperations(parts: CellParts): CellOperations {
     async setSleeps(member, on) {
       const peerId = await find(cell(), parts, member)
       await cell().setSleeps(peerId, on)
-      const rows = await cell().members({ stale: true })
-      const voters = rows.filter(({ status }) => status !== 'learner').length
+      const voters = (await cell().members({ stale: true })).filter(({ status }) => status !== 'learner').length
       return { peerId, name: nameOf(peerId), sleeps: on, voters }
     },
     async limitVoters(most) {
@@ -68,8 +67,7 @@ export function createCellOperations(parts: CellParts): CellOperations {
       return { most, voters: voters.length }
     },
     async transfer(to) {
-      const wanted = to === undefined ? undefined : await find(cell(), parts, to)
-      const { leader } = await cell().transfer(wanted)
+      const { leader } = await cell().transfer(to === undefined ? undefined : await find(cell(), parts, to))
       return { leader, name: nameOf(leader) }
     },
     snapshot: async () => cell().snapshot(),

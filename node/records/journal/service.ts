@@ -47,6 +47,16 @@ async function readStatus(running: RunningJournal): Promise<JournalHead> {
   return { ...(await running.head()), ...(running.exchange.isAlone && { isAlone: true }) }
 }
 
+function listAnswers(node: NodeContext, running: RunningJournal): NonNullable<RunningFeature['answers']> {
+  return {
+    async *journal() {
+      yield await running.head()
+    },
+    witness: () => running.witnessed(),
+    witnesses: ({ uncapped }) => knownWitnesses(node, uncapped === true ? Infinity : MAX_LISTED_WITNESSES),
+  }
+}
+
 /** The journal on this node, and the answers to questions about it. */
 export function create(node: NodeContext, config: JournalConfig): RunningFeature<Journals> {
   const running = new RunningJournal(node, config)
@@ -64,13 +74,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
     handlers: running.servePeers(),
     tasks: listTasks(observer),
     checks: () => [...running.checks(), ...observer.checks()],
-    answers: {
-      async *journal() {
-        yield await running.head()
-      },
-      witness: () => running.witnessed(),
-      witnesses: ({ uncapped }) => knownWitnesses(node, uncapped === true ? Infinity : MAX_LISTED_WITNESSES),
-    },
+    answers: listAnswers(node, running),
     serveRoutes: (route: typeof routes) => [
       serve(route.listJournal, async (call) => {
         const { peer, follow, earlier, ...listing } = call.params
