@@ -12,7 +12,7 @@ import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { freeBuffer, freeWhenSent, moveOutOfPool } from '../../../base/host/block-buffers.ts'
 import { BlockFetch } from './block-fetch.ts'
 import type { BlockStore } from '../blocks/index.ts'
-import { isDiskError } from '../blocks/refusals.ts'
+import { isDiskError, isOutOfRoom } from '../blocks/refusals.ts'
 import { Cancels } from './cancels.ts'
 import type { CellFirst } from './cell-first.ts'
 import { ASK_CHECK_MS, BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS } from '../constants.ts'
@@ -42,7 +42,7 @@ export interface FetchOptions {
   holders?: readonly PeerId[]
   /** Whether the store is left out: for blocks that are damaged there. */
   isRemote?: boolean
-  /** The caller only passes the bytes on, so it gets a fetched block even if the disk cannot store it. */
+  /** The caller only passes the bytes on, so it gets a fetched block even if the disk or the quota has no room for it. */
   isReadOnly?: boolean
   /** The caller writes each leaf once to a socket of this node, which frees it, and keeps nothing of it. */
   isForSending?: boolean | undefined
@@ -198,7 +198,7 @@ export class Fetcher {
     let refusal: unknown
     const stored = new Set<Uint8Array>()
     const onRefused = (error: unknown): void => {
-      if (!isDiskError(error)) throw error
+      if (!isDiskError(error) && !isOutOfRoom(error)) throw error
       refusal = error
     }
     const fetch = new BlockFetch({

@@ -252,7 +252,7 @@ describe('fetching blocks from members', () => {
     expect(holder.loaded()).to.equal(2 * MIB)
   })
 
-  it('ends when the store is full, without asking anybody else', async () => {
+  it('ends when the store is full, without asking anybody else, unless the caller only reads', async () => {
     const blocks = await randomBlocks(4, MIB)
     const small = await startNode({ limits: { quotaBytes: 2 * MIB } })
     const holder = await serve(blocks)
@@ -263,6 +263,8 @@ describe('fetching blocks from members', () => {
     const get = small.content.fetching({ holders: [holder.peer] })
     const codes = await Promise.all(blocks.map(({ cid }) => codeThrown(() => get(cid, signal)).catch(() => 'came')))
     expect(codes.sort()).to.deep.equal(['E_QUOTA', 'E_QUOTA', 'came', 'came'])
+    const read = small.content.fetching({ holders: [holder.peer], isReadOnly: true })
+    for (const { cid, bytes } of blocks) expect(Buffer.compare(await read(cid, signal), bytes)).to.equal(0)
   })
 
   it('pushes blocks to a member, which holds them, until its quota is full', async () => {
