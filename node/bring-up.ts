@@ -72,7 +72,7 @@ async function bringUp(
     else
       for (const address of addresses)
         running.operations.connect(address, running.local.api.stopping).catch(() => undefined)
-    return new KairosNode(running)
+    return new KairosNode(running, log.forComponent('kairos:node'))
   } catch (error) {
     await running.stop()
     throw error

@@ -34,6 +34,7 @@ export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'
 export { ALSO_KEPT_FOR, KEPT_FOR, withoutKey } from './marks/marks.ts'
 export { contentMeant, contentToRead } from './meant.ts'
+export { removeName } from './remove-name.ts'
 export {
   changesMarks,
   cidsOfMark,

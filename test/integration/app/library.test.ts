@@ -1,7 +1,7 @@
 import { expect } from 'chai'
 import { existsSync } from 'node:fs'
 import { Readable } from 'node:stream'
-import { foundMesh, joinMesh, openNode, type KairosNode } from '../../../node/index.ts'
+import { createLog, foundMesh, joinMesh, openNode, type KairosNode } from '../../../node/index.ts'
 import { catchCode } from '../../helpers/embedded.ts'
 import { kairosHere } from '../../helpers/here.ts'
 import { Stage } from '../../helpers/processes.ts'
@@ -77,6 +77,27 @@ describe('the library of a node', () => {
     await south.unpin('large')
     expect(await south.cat(await south.add(''))).to.have.length(0)
     expect(await catchCode(() => north.add({} as never))).to.equal('E_INVALID_INPUT')
+  })
+
+  it('removes one name of the same bytes, and keeps them pinned under the others', async () => {
+    const cid = await north.add('Twice.', {
+      name: 'first',
+      replicationMin: 1,
+      replicationMax: 1,
+      expiresInSeconds: 3600,
+    })
+    const { pins } = await north.routes()
+    await north.add('Twice.', { name: 'second' })
+    await north.add('Twice.', { name: 'third' })
+    const { replicationMin, replicationMax, expires } = await pins.get({ path: cid })
+    const { stdout } = await kairosHere(['--path', stage.path('north'), 'pin', 'rm', 'third'])
+    expect(stdout).to.include('removed the name third; the same content stays pinned as')
+    await north.unpin('first')
+    expect(await pins.get({ path: cid })).to.include({ replicationMin, replicationMax, expires })
+    expect(textOf(await north.cat('second'))).to.equal('Twice.')
+    expect(await catchCode(async () => north.cat('third'))).to.equal('E_CID_INVALID')
+    await north.unpin('second')
+    expect(await catchCode(() => pins.get({ path: cid }))).to.equal('E_PIN_UNKNOWN')
   })
 
   it('refuses to wait for events that cannot come', () => {
@@ -177,6 +198,17 @@ describe('the library of a node', () => {
     expect(beta).to.include({ cell: 'beta', peerId: first[1].peerId })
     await until(async () => (await beta.query('status')).filter(({ data }) => data).length === 2)
     expect(await alpha.invite(invite).catch((error: Error) => error.message)).to.include('call joinMesh(node')
+  })
+
+  it('says in its log what it waits for, if only people can make it ready', async () => {
+    const owner = keep(await foundMesh(optionsOf('owner')))
+    const second = keep(await joinMesh(owner, { ...optionsOf('second'), invite: { operator: 'second' } }))
+    let written = ''
+    const log = createLog({ level: 'error', format: 'text', write: (line) => void (written += line) })
+    const third = keep(await joinMesh(owner, { ...optionsOf('third'), invite: { operator: 'third' }, log }))
+    const ready = third.ready().catch(() => undefined)
+    await until(() => /ready\(\) keeps waiting: third waits for the vote of second/.test(written))
+    await Promise.all([ready, third.stop(), second.stop(), owner.stop()])
   })
 
   it('leaves no directory behind for a wrong ticket, profile or setting', async () => {

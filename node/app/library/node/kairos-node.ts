@@ -6,7 +6,7 @@ import type { Client } from '../../../base/cli/client.ts'
 import type { Operations } from '../../../base/host/node-context.ts'
 import { BYTES_TYPE } from '../../../base/http/route.ts'
 import { readContent } from '../../../files/content/routes.ts'
-import { contentMeant } from '../../../files/pins/index.ts'
+import { contentMeant, removeName } from '../../../files/pins/index.ts'
 import { addContent, addPin, getPin, removePin } from '../../../files/pins/routes.ts'
 import type { PinDocument } from '../../../files/pins/schemas.ts'
 import type { TGlobal } from '../../../mesh/chain/schemas.ts'
@@ -30,6 +30,7 @@ import { checkEventTypes, type EventType, type KairosEvent } from './events.ts'
 import type * as types from './types.ts'
 
 const READY_POLL_MS = 100
+const SILENT_WAIT_MS = 15_000
 
 /** What this class needs of `startNode`. */
 interface Running {
@@ -58,10 +59,11 @@ export class KairosNode implements AsyncDisposable {
   /** Resolves when the node has stopped. Rejects if the node had to stop, for example because its storage failed. */
   readonly stopped: Promise<void>
   readonly #node: Running
+  readonly #log: { error(text: string): void }
   #methods: Promise<Methods> | undefined
 
   /** @internal */
-  constructor(node: Running) {
+  constructor(node: Running, log: { error(text: string): void }) {
     const { name, peerId, role, cell, meshId } = node.operations.id()
     this.name = name
     this.peerId = peerId
@@ -71,6 +73,7 @@ export class KairosNode implements AsyncDisposable {
     this.url = node.api
     this.stopped = node.stopped
     this.#node = node
+    this.#log = log
   }
 
   /** Stops the node and ends its subscriptions. Its directory stays. It is safe to call this more than once. */
@@ -82,10 +85,21 @@ export class KairosNode implements AsyncDisposable {
     return this.stop()
   }
 
-  /** Resolves when `kairos status` would call the node ready. That needs a quorum of its cell. */
+  /**
+   * Resolves when `kairos status` would call the node ready. That needs a quorum of its cell. If the node waits for people,
+   * or for a long time, the log says once what it waits for.
+   */
   async ready(options: CallOptions = {}): Promise<void> {
-    const signal = this.#untilStop(options)
-    while ((await this.#client(options).ask(showStatus)).reasons.length > 0) await sleep(READY_POLL_MS, signal)
+    const [signal, late] = [this.#untilStop(options), AbortSignal.timeout(SILENT_WAIT_MS)]
+    for (let isTold = false; ; await sleep(READY_POLL_MS, signal)) {
+      const { reasons, waiting = [] } = await this.#client(options).ask(showStatus)
+      if (reasons.length === 0) return
+      const forPeople = waiting.filter(({ check, isUnknown }) => /^(recovery|admission)$/.test(check) && !isUnknown)
+      if (isTold || (forPeople.length === 0 && !late.aborted)) continue
+      isTold = true
+      const why = forPeople.map(({ message, remedy }) => `${message}; ${remedy}`).join('. ') || reasons.join('; ')
+      this.#log.error(`${this.name} is not ready, so ready() keeps waiting: ${why}`)
+    }
   }
 
   /** Returns a ticket for `joinMesh`. By default it admits one full node to this cell, within a day. */
@@ -186,7 +200,8 @@ export class KairosNode implements AsyncDisposable {
 
   async unpin(cid: string, options?: CallOptions): Promise<void> {
     const client = this.#client(options)
-    await client.ask(removePin, { path: await contentMeant(client, cid) })
+    const path = await contentMeant(client, cid)
+    if ((await removeName(client, cid, path)) === undefined) await client.ask(removePin, { path })
   }
 
   /** Reads a file by its CID, a path below a CID, or the name of its pin. Await all bytes, or iterate over the chunks. */

@@ -40,6 +40,8 @@ import { showWaiting } from './cli-waiting.ts'
 import { contentPath, isNamed } from '../../../../protocols/shared/content-path.ts'
 import { followName, unfollowName } from '../follow-routes.ts'
 import { contentMeant, versionsOf } from '../meant.ts'
+import { allNamesOf } from '../marks/pin-names.ts'
+import { removeName } from '../remove-name.ts'
 import type { GivenParams } from '../../../base/http/route.ts'
 import { askRole, noteOwnView, type OwnView } from '../../../base/cli/own-view.ts'
 import { staleFlag } from '../../../base/cli/stale.ts'
@@ -190,6 +192,12 @@ function registerRm(pin: Command, io: Io): void {
 async function remove(io: Io, text: string, allClaims: true | undefined, show: Show): Promise<void> {
   const client = createClient(io)
   const path = await contentMeant(client, text)
+  const renamed = allClaims ? undefined : await removeName(client, text, path)
+  if (renamed !== undefined) {
+    const done = `removed the name ${text}; the same content stays pinned as ${allNamesOf(renamed).join(', ')}`
+    await show(renamed, () => (io.flags.quiet === undefined ? printable(done) : renamed.cid))
+    return showEarlier(io, client, text, renamed.cid)
+  }
   const follow = isNamed(path) ? await unfollowed(client, path) : undefined
   const isDone = follow !== undefined && !(follow.isPinned && allClaims)
   const document = isDone ? follow : await client.ask(removePin, { path: follow?.held ?? path, allClaims })
