@@ -80,6 +80,11 @@ export function codeOf(error: unknown): string {
   return 'E_INTERNAL'
 }
 
+/** @returns the system's words for a failed call on a file, such as "no such file or directory", or else the code */
+export function plainReasonOf(error: unknown): string {
+  return /^E[A-Z]+: ([^,]+)/.exec(messageOf(error))?.[1] ?? codeOf(error)
+}
+
 export function messageOf(error: unknown): string {
   // When a dial is aborted, libp2p may reject with the event instead of an error.
   if (error instanceof Event) return error.type === 'abort' ? 'the time ran out' : `the event ${error.type} ended it`

@@ -1,5 +1,5 @@
 import type { Command, CommanderError } from 'commander'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf, plainReasonOf } from '../../../protocols/shared/errors.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { errorBody, kindOf } from '../host/errors.ts'
 import { styled, colours, asTypedHere, type Io } from './io.ts'
@@ -57,8 +57,7 @@ function ofFile(error: unknown): unknown {
   const { code = '', path } = error as NodeJS.ErrnoException
   const hint = code === 'ENOENT' && path === '-' ? STDIN_HINT : FILE_HINTS[code]
   if (hint === undefined || path === undefined) return error
-  const [, why = code] = /^E[A-Z]+: ([^,]+)/.exec(error.message) ?? []
-  return new CodedError('E_IO', `${path}: ${why}`, { hint })
+  return new CodedError('E_IO', `${path}: ${plainReasonOf(error)}`, { hint })
 }
 
 function describe(io: Io, error: unknown): string {

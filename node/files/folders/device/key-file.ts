@@ -2,7 +2,7 @@
 import { createReadStream } from 'node:fs'
 import { realpath, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, plainReasonOf } from '../../../../protocols/shared/errors.ts'
 import type { Client } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { isStdout, refuseExisting, writeNew } from '../../../base/cli/output.ts'
@@ -29,7 +29,7 @@ export async function readKey(io: Io, file: string): Promise<string> {
       if (text.length > MAX_FILE_BYTES) break
     }
   } catch (error) {
-    throw new CodedError('E_FOLDER_KEY', `the key file ${file} cannot be read (${codeOf(error)})`, {
+    throw new CodedError('E_FOLDER_KEY', `the key file ${file} cannot be read (${plainReasonOf(error)})`, {
       hint: 'name the file that holds the key from "kairos folder add"',
     })
   }
@@ -58,7 +58,7 @@ export async function checkKeyPlace(client: Client, file: string | undefined, ad
     'the file may hold the only copy of a key, so it is never overwritten; name another --key-file',
   )
   await writeNew(file, [Buffer.from('\n')], 0o600).catch((error: unknown) => {
-    throw new CodedError('E_FOLDER_PATH', `the key file ${file} cannot be created (${codeOf(error)})`, {
+    throw new CodedError('E_FOLDER_PATH', `the key file ${file} cannot be created (${plainReasonOf(error)})`, {
       hint: 'name a new file in a directory that you may write to',
     })
   })
@@ -80,7 +80,7 @@ export async function deliverKey(
     await syncDirectory(dirname(resolve(file)))
   } catch (error) {
     await io.document(answer, () => text)
-    throw new CodedError('E_FOLDER_PATH', `the key was made, but ${file} cannot be written (${codeOf(error)})`, {
+    throw new CodedError('E_FOLDER_PATH', `the key was made, but ${file} cannot be written (${plainReasonOf(error)})`, {
       hint: 'save the key that is printed above',
     })
   }

@@ -1,6 +1,6 @@
 import { access, constants, realpath, stat } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, plainReasonOf } from '../../../../protocols/shared/errors.ts'
 import type { Paths } from '../../../base/config/paths.ts'
 
 const refusal = (message: string, hint: string): CodedError => new CodedError('E_FOLDER_PATH', message, { hint })
@@ -20,7 +20,10 @@ async function realPathOf(path: string): Promise<string> {
     if (codeOf(error) === 'ENOENT' && dirname(path) === path)
       throw refusal(`the drive ${path} does not exist`, 'connect the drive, or choose another directory')
     if (codeOf(error) === 'ENOENT') return join(await realPathOf(dirname(path)), basename(path))
-    throw refusal(`${path} cannot be opened (${codeOf(error)})`, 'name a directory that the node may read and write')
+    throw refusal(
+      `${path} cannot be opened (${plainReasonOf(error)})`,
+      'name a directory that the node may read and write',
+    )
   }
 }
 
@@ -38,7 +41,7 @@ async function requireWritable(directory: string): Promise<void> {
   } catch (error) {
     if (codeOf(error) === 'ENOENT' && dirname(directory) !== directory) return requireWritable(dirname(directory))
     throw refusal(
-      `the node cannot write to ${directory} (${codeOf(error)})`,
+      `the node cannot write to ${directory} (${plainReasonOf(error)})`,
       'give the user that runs the node write access, or choose another directory',
     )
   }

@@ -253,14 +253,15 @@ function isUnit(cell: string): boolean {
 }
 
 /** How many of the rows below have no more fields than the header, and numbers where they should be. */
-function score({ lines, wanted }: Search, { separator, names, values, from }: Header): number {
+function score({ lines, wanted }: Search, { separator, names, values, from, line }: Header): number {
   const rows = lines.slice(from, from + SCORED_ROWS).map(({ text }) => fieldsOf(text, separator) ?? [])
   const fitting = rows.filter((fields) => {
     const cells = wanted.values === undefined ? fields : values.map((at) => fields[at] ?? '')
     return fields.slice(names.length).every((field) => field.trim() === '') && cells.some(isOneNumber)
   })
-  // The number of columns breaks ties.
-  return fitting.length + (wanted.values === undefined ? Math.min(names.length, 1000) / 1001 : 0)
+  // The number of columns breaks ties. Names may hold spaces, so these beat only a separator that finds one column.
+  const columns = Math.min(names.length, separator === ' ' && line !== undefined ? 1.5 : 1000)
+  return fitting.length + (wanted.values === undefined ? columns / 1001 : 0)
 }
 
 function isNumbered(name: string): boolean {

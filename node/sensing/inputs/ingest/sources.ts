@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { pipe } from 'it-pipe'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, plainReasonOf } from '../../../../protocols/shared/errors.ts'
 import type { Reading } from '../../phase/index.ts'
 import { signalOmega, type SignalConfig } from './config.ts'
 import type { IngestDeps } from './events.ts'
@@ -65,9 +65,8 @@ export async function* bytes(path: string): AsyncGenerator<Uint8Array> {
   try {
     yield* createReadStream(path)
   } catch (error) {
-    throw new CodedError('E_INPUT_UNREADABLE', `cannot read ${path}: ${codeOf(error)}`, {
+    throw new CodedError('E_INPUT_UNREADABLE', `cannot read ${path}: ${plainReasonOf(error)}`, {
       hint: 'check the path and that this user may read it',
-      cause: error,
     })
   }
 }

@@ -65,6 +65,20 @@ describe('coherence: recordings as people save them', () => {
     expect(await refusal(Buffer.from(text, 'utf16le'))).to.include('UTF-16 without a byte order mark')
   })
 
+  it('keep the spaces in the names of their columns', async () => {
+    for (const separator of ['\t', ', ', ' | ']) {
+      const rows = VALUES.map((value, k) => [at(k * STEP_S).iso, 1, value].join(separator))
+      const text = [['time', 'wind m/s', 'air °C'].join(separator), ...rows].join('\n')
+      const { chosen } = await analyzed(Buffer.from(text), { column: undefined, ...TIMED })
+      expect(chosen?.column).to.equal('air °C')
+    }
+  })
+
+  it('are refused in words if they do not exist', async () => {
+    const refusal = await analyzed(Buffer.alloc(0), { file: 'absent.csv' }).catch(({ message }: Error) => message)
+    expect(refusal).to.equal('cannot read absent.csv: no such file or directory')
+  })
+
   same('numbers written in another way', {
     'decimal comma, semicolons': { separator: ';', value: comma },
     'decimal comma, tabs': { separator: '\t', value: comma },
