@@ -84,6 +84,7 @@ export function humanSize(bytes: number): string {
 
 /** @returns for example `3d 4h`, `5m 2s`, `0.4s` */
 export function humanDuration(seconds: number): string {
+  if (!Number.isFinite(seconds)) return 'an unknown time'
   if (seconds < 10) return `${Math.max(0, seconds).toFixed(1)}s`
   return prettyMs(1000 * Math.floor(seconds), { unitCount: 2, hideYear: true })
 }

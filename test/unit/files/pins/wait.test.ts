@@ -59,7 +59,7 @@ describe('pins: waiting for copies', () => {
 
   it('for more than there are to be is refused, also where two of them are in one domain', async () => {
     expect(await wait([half], { copies: 3 })).to.match(/^E_PARAMETER .* 3 copies, because at most 2 /)
-    expect(await wait([half, whole], { copies: 2 }, 1)).to.match(/^E_PARAMETER .* 2 copies .* to be 1/)
+    expect(await wait([half, whole], { copies: 2 }, 1)).to.match(/^E_PARAMETER .* 2 copies, because at most 1 /)
   })
 
   it('ends with what a copy has failed with for good, unless the others are enough', async () => {

@@ -1,3 +1,4 @@
+import { mock } from 'node:test'
 import { setTimeout as delay, setImmediate } from 'node:timers/promises'
 import { expect } from 'chai'
 import * as fc from 'fast-check'
@@ -209,16 +210,23 @@ describe('a change of validators that is under way', () => {
     pending,
   })
   const WITHOUT_A = { b: 3, c: 3 }
+  /** The chain stands still, so a hand-over lasts until its deadline, which a fast clock brings near. */
+  async function reasonsAt(chain) {
+    let time = 0
+    const now = mock.method(performance, 'now', () => (time += 60_000))
+    return cellOf({ validators: async () => chain })
+      .reasons('a')
+      .finally(() => now.mock.restore())
+  }
 
   it('needs a validator for one more epoch after its cell has stopped listing it', async () => {
-    const reasonsAt = (chain) => cellOf({ validators: async () => chain }).reasons('a')
     expect(await reasonsAt(chainOf({ b: 0, c: 0 }, WITHOUT_A))).to.include('needs the vote of a')
     expect(await reasonsAt(chainOf(WITHOUT_A, WITHOUT_A))).to.equal('')
   })
 
   it('needs a node that an attestation in flight makes a validator', async () => {
     const chain = chainOf(WITHOUT_A, WITHOUT_A, { sets: [powers({ a: 6, x: 6 })], attested: 2, landed: 1 })
-    expect(await cellOf({ validators: async () => chain }).reasons('a')).to.include('needs the vote of a')
+    expect(await reasonsAt(chain)).to.include('needs the vote of a')
   })
 
   inFull.it('ends a hand-over only when the heirs have the last epoch of the node', async () => {
