@@ -68,6 +68,14 @@ describe('direct sync', () => {
         expect(home.versions.contents()).to.have.property('draft', 'only here')
       })
 
+    it('commits such a file if a person resumes the folder before the first round with the home cell', async () => {
+      await edit(ash, { draft: 'only here' })
+      home.setHome(true)
+      bay.merger!.acceptDeletions()
+      await returnOnly(bay)
+      expect(home.versions.contents()).to.have.property('draft', 'only here')
+    })
+
     it('passes a commit from one laptop to the other through a device that stays on', async () => {
       await edit(ash, { doc: 'second' })
       ash.place = undefined
