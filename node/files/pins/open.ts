@@ -40,7 +40,13 @@ import { HiddenPins, type HiddenCounts } from './hidden-pins.ts'
 
 const recovered = z.object({ recovered: z.int().min(0) })
 const withCounts = z.object({
-  pins: z.object({ pinned: z.int(), underWay: z.int(), failed: z.int(), memory: z.int().exactOptional() }),
+  pins: z.object({
+    pinned: z.int(),
+    underWay: z.int(),
+    failed: z.int(),
+    memory: z.int().exactOptional(),
+    isChecking: z.literal(true).exactOptional(),
+  }),
 })
 
 export interface PinsInit {

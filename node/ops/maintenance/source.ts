@@ -56,7 +56,13 @@ export const statusSchema = z.object({
   reasons: z.array(text),
   cells: z.array(z.object({ leader: text.nullable(), appliedIndex: z.number(), problem })),
   pins: z
-    .object({ agreed: z.number().nullable(), pinned: z.number(), underWay: z.number(), failed: z.number() })
+    .object({
+      agreed: z.number().nullable(),
+      pinned: z.number(),
+      underWay: z.number(),
+      failed: z.number(),
+      isChecking: z.literal(true).exactOptional(),
+    })
     .nullable(),
   chain: z.object({ height: z.number(), problem }),
 })

@@ -19,9 +19,12 @@ export function countCopies(min: number, holders: readonly Holder[]): { wants: n
   return { wants, has: countDomains(whole) }
 }
 
-export type HeldCounts = Pick<PinSummary, 'pinned' | 'underWay' | 'failed' | 'memory'>
+export type HeldCounts = Pick<PinSummary, 'pinned' | 'underWay' | 'failed' | 'memory' | 'isChecking'>
 
-/** A member that has no work left, and as many pins as are allocated to it, need not be asked about each of them. */
-export function holdsAll({ pinned, underWay, failed, memory = 0 }: HeldCounts, allocated: number): boolean {
-  return underWay + failed === 0 && pinned + memory >= allocated
+/**
+ * A member that has no work left, and as many pins as are allocated to it, need not be asked about each of them. While it
+ * compares its pins with its disk, its counts may still include lost ones.
+ */
+export function holdsAll({ pinned, underWay, failed, memory = 0, isChecking }: HeldCounts, allocated: number): boolean {
+  return !isChecking && underWay + failed === 0 && pinned + memory >= allocated
 }

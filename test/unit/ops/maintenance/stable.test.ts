@@ -31,6 +31,26 @@ describe('the question whether a node can be stopped', () => {
     expect((await stranger.ask('b')).notes[0]).to.include('only advice')
   })
 
+  it('does not trust the counts of a member that still compares its pins with its disk', async () => {
+    const counts = { agreed: 2000, pinned: 2000, underWay: 0, failed: 0 }
+    const copies = [
+      { peerId: 'a', status: 'pin_error' },
+      { peerId: 'c', status: 'pinned' },
+    ]
+    const reasonsIf = (doubt: object) => {
+      const { source, reasons } = cellOf({
+        status: async (peerId) => ({ ...HEALTHY, pins: { ...counts, ...(peerId === 'a' && doubt) } }),
+        pins: async () => ({ pins: [{ cid: 'x', replicationMin: 2, allocations: ['a', 'c'] }], next: null }),
+        pinStatuses: async () => ({ statuses: [{ cid: 'x', replicationMin: 2, copies }], next: null }),
+      })
+      const { members } = source
+      source.members = async () => (await members()).map((member) => ({ ...member, copies: 2000 }))
+      return reasons('c')
+    }
+    expect(await reasonsIf({})).to.equal('')
+    expect(await reasonsIf({ isChecking: true })).to.include('no other running member has a whole copy of the pin x')
+  })
+
   it('is refused if the only holder of a pin did not say that it holds it', async () => {
     const statuses = [
       { cid: 'x', replicationMin: 1, copies: [{ peerId: 'c', status: 'pin_queued', reason: { code: 'unreachable' } }] },
