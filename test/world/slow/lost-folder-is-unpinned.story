@@ -13,7 +13,7 @@ ash crashes, and a file of mesh/wal is deleted, and within 26 ms
 ash saves plans/trip, and within 39 ms
 the clock of ash leaps 4 seconds ahead, and within 57 ms
 the faults end, and the operators follow the advice
-ash pins a large file with 1 copies and goes on
+ash pins a large file with 1 copies and waits
 ash restores version 2 of the folder
 ash renames ash to bay, and within 85 ms
 cob joins ash as a witness, and within 333 ms
