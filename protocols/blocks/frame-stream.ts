@@ -34,7 +34,7 @@ export async function writeFrame(
       if (!stalled.aborted) throw error
       // A limit on uploads, shared by several peers, can make one frame take longer.
       if (stream.writeBufferLength < unsentBytes) continue
-      throw new CodedError('E_BLOCKS_STALLED', `the peer took nothing for ${stallMs / 1000} s`)
+      throw new CodedError('E_BLOCKS_STALLED', `the peer has not read any data for ${stallMs / 1000} s`)
     }
   }
 }

@@ -21,7 +21,11 @@ export class WantQueue {
     // A want whose answer is already being sent gets no second answer.
     for (const cid of cancel) if (this.#wants.delete(keyOf(cid))) this.#cancelled.push(cid)
     const outstanding = this.#wants.size + this.#cancelled.length + this.#answering
-    if (outstanding > MAX_WANTS) throw new CodedError('E_BLOCKS_LIMIT', `${outstanding} blocks wanted at once`)
+    if (outstanding > MAX_WANTS)
+      throw new CodedError(
+        'E_BLOCKS_LIMIT',
+        `the peer has requested ${outstanding} blocks at once, which is over the limit`,
+      )
     this.#wake?.()
   }
 

@@ -147,7 +147,7 @@ export class Answerer {
       await drained(stream, anySignal([signal, stalled]))
     } catch (error) {
       if (signal.aborted || !stalled.aborted) throw error
-      throw new CodedError('E_SYNC_STALLED', `the peer took nothing for ${this.#init.stallMs / 1000} s`)
+      throw new CodedError('E_SYNC_STALLED', `the peer has not read any data for ${this.#init.stallMs / 1000} s`)
     }
   }
 }

@@ -8,7 +8,7 @@ const RULE = 'must be up to 63 lower-case letters, digits, hyphens and underscor
 const name = z
   .string()
   .regex(/^[a-z0-9][a-z0-9_-]{0,62}$/, RULE)
-  .describe('The name')
+  .describe('The name of the agent or collective')
 const member = z
   .string()
   .regex(/^[a-z0-9][a-z0-9_-]{0,62}(\.\d{1,4})?$/, RULE)
@@ -228,7 +228,7 @@ export const retryFailed = defineRoute({
       .string()
       .regex(/^[a-z0-9]{1,10}$/)
       .exactOptional()
-      .describe('The id of one; the default is all'),
+      .describe('The id of one message or effect; the default is all'),
     drop: z.boolean().exactOptional().describe('Delete them instead'),
   }),
   answers: { document: z.object({ count, isDropped: z.boolean() }) },
@@ -282,8 +282,8 @@ export const autoscaleCollective = defineRoute({
   summary: 'Gives a collective a queue, and lets it scale between bounds by its waiting messages.',
   params: z.strictObject({
     name,
-    min: size.min(1).exactOptional().describe('The fewest active members; 1 by default'),
-    max: size.min(1).exactOptional().describe('The most members'),
+    min: size.min(1).exactOptional().describe('The minimum number of active members; 1 by default'),
+    max: size.min(1).exactOptional().describe('The maximum number of members'),
     perMember: z
       .int()
       .min(1)

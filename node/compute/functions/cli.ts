@@ -71,7 +71,7 @@ function settingFlags(command: Command): Command {
       repeatedArgument,
     )
     .option('--assets <directory>', 'static files, which are served before the script is asked')
-    .option('--cpu <duration>', 'the processor time of a request, from 1s to 30s; 1s at first', cpuArgument)
+    .option('--cpu <duration>', 'the processor time of a request, from 1s to 30s; 1s for a new function', cpuArgument)
     .option(
       '--kv <binding=prefix>',
       'a namespace of Workers KV in env, with the rights to the keys below the prefix; may be repeated',
@@ -134,14 +134,14 @@ function publishedText({ name, version, from, allow, whenLocked }: route.Version
 function registerDeploy(parent: Command, io: Io): void {
   const deploy = settingFlags(parent.command('deploy'))
     .description(
-      'publish a new version on every full node; rights, variables, secrets and assets stay unless they are given',
+      'publish a new version on every full node; it keeps the earlier rights, variables, secrets and assets unless you give new ones',
     )
     .argument('<name>', 'lower-case letters, digits and hyphens')
     .argument('<file>', FILE_HELP)
     .addOption(new Option('--no-allow', 'take all rights away'))
     .addOption(new Option('--no-assets', 'remove the static files'))
-    .option('--when-locked <signal>', 'answer only while the chain signs a lock of this signal, or of clocks')
-    .addOption(new Option('--no-when-locked', 'remove that gate'))
+    .option('--when-locked <signal>', 'answer only while the chain reports this signal, or `clocks`, as locked')
+    .addOption(new Option('--no-when-locked', 'remove the condition of --when-locked'))
     .option('--unset <key>', 'remove a variable, a secret or a namespace; may be repeated', repeatedArgument)
     .action(
       async (

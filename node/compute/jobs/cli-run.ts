@@ -73,12 +73,12 @@ function jobFlags(command: Command): Command {
     .option('--max-output <size>', 'the limit of stdout, stderr and files together (default 16MiB)', sizeArgument)
     .option('--time-limit <duration>', 'end the job after this long (default 60s)', durationArgument)
     .option('--fuel <n>', 'end the job after about this many calls and loop iterations', countArgument(1))
-    .option('--random', 'give it real randomness, as keys and UUIDs need; it is never answered from an earlier result')
+    .option('--random', 'give the job real randomness, as for keys and UUIDs; an earlier result is then never reused')
     .option('--after <job>', 'start when that job is done, with its result as /in/after')
     .option('--label <key=value>', 'run only on a node with this label', pairArgument)
     .option('--region <region>', 'prefer nodes with this region label')
     .option('--idle', 'run only on a node that has nothing else to do')
-    .option('--when-locked <signal>', 'run only while the chain signs a lock of this signal, or of clocks')
+    .option('--when-locked <signal>', 'run only while the chain reports this signal, or `clocks`, as locked')
     .option('--operators <n>', 'have this many operators run it, yours included', countArgument(1, 16))
     .option('--agree <k>', 'how many of them must sign the same result (default: a majority)', countArgument(1, 16))
 }
@@ -206,7 +206,7 @@ export function registerRun(job: Command, io: Io): void {
   const run = jobFlags(job.command('run'))
     .description('run a .ts, .js or .wasm file, or a program by its CID, and print its output')
     .option('--each <name=directory>', 'run one job for each entry, which appears as /in/NAME', pairArgument)
-    .option('--rerun', 'run a job again that has a result, and compare the results')
+    .option('--rerun', 'run the job again even if it has a result, and compare the results')
     .option('-d, --detach', 'print the job’s id and do not wait')
     .addOption(
       new Option('--share <cells>', 'pin the result, and let these other operators read it; `mesh` means all')

@@ -61,11 +61,11 @@ export const register: Register = (program, io) => {
   })
   routeVerb(data, io, confirmData, {
     arguments: ['name'],
-    description: 'state what a data set has spent, which ends the freeze after a restore or recovery',
+    description: 'unfreeze a data set after a restore or recovery, by stating how much of its budget was spent',
     flags: {
       spent: {
         value: 'epsilon',
-        help: 'the ε of all its plans, also those that the cell has forgotten',
+        help: 'the total ε of its plans, including those that the cell has forgotten',
         parse: amountArgument,
       },
       spentDelta: {

@@ -101,7 +101,7 @@ function addPropose(learn: Command, io: Io): void {
 function addJoin(learn: Command, io: Io): void {
   const command = learn
     .command('join')
-    .description('show what a plan reveals and spends, and agree to it')
+    .description('show what a plan reveals and how much budget it spends, and agree to it')
     .argument('<plan>', 'the plan’s CID or name')
     .requiredOption('--data <name>', 'the data set to train on')
     .option('--name <name>', 'name of the resulting model; by default the plan’s')
@@ -134,7 +134,7 @@ function addStatus(learn: Command, io: Io): void {
     state === 'joined' || state === 'running' || (round > 0 && model === null)
   const command = learn
     .command('status')
-    .description('show the plans, their rounds and who is awaited')
+    .description('show the plans, their rounds, and which participants they wait for')
     .argument('[plan]', 'the plan’s CID or name')
     .option('--wait', 'wait until the plans that this node has joined are over; fail if one ended early')
     .action(async (plan: string | undefined, { wait }: { wait?: true }) => {

@@ -225,7 +225,8 @@ export class Participant {
         { plan: id, round },
         { signal, maxAnswerBytes: length + 1024 },
       )
-      if (bytes === null) throw new CodedError('E_TIMEOUT', 'the post does not exist yet')
+      if (bytes === null)
+        throw new CodedError('E_TIMEOUT', 'the participant has not posted its message for this round yet')
       return { signer: peer.publicKey!.raw, bytes }
     }
     const peers = signer === undefined ? this.#peers.nodesOf(cell) : [peerOf(signer)]

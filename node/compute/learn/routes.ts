@@ -9,7 +9,7 @@ export const MAX_PREDICT_BYTES = 16 * 1024 * 1024
 export const inputsSchema = z.object(inputFields).required({ label: true, classes: true })
 
 const name = shortName.describe('Name of the data set')
-const plan = z.string().min(1).max(64).describe('The plan’s CID, its end, or the plan’s name')
+const plan = z.string().min(1).max(64).describe('The plan’s name, its CID, or the last characters of that CID')
 const privacy = z.object({ epsilon: z.number(), delta: z.number() }).meta({ id: 'PrivacyCost' })
 
 const dataSet = z

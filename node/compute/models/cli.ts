@@ -69,7 +69,7 @@ function registerRun(model: Command, io: Io): void {
     .argument('<model>', 'the name of the model')
     .argument('[prompt...]', 'the question; the default is stdin')
     .option('--system <text>', 'the system message')
-    .option('-n, --max-tokens <n>', 'the most tokens to generate', countArgument(1))
+    .option('-n, --max-tokens <n>', 'the maximum number of tokens to generate', countArgument(1))
     .option('--temperature <t>', 'from 0, which takes the likeliest token, to 2', temperatureArgument)
     .addOption(new Option('--reasoning-effort <effort>', 'how long a thinking model thinks first').choices(EFFORTS))
     .action(async (name: string, words: string[], flags: RunFlags) => {

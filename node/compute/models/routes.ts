@@ -142,7 +142,7 @@ const prompt = z
     prompt: z.string().min(1).exactOptional().describe('The user’s message; it follows `messages`'),
     messages: schema.messages.exactOptional().describe('A conversation, as in OpenAI’s API'),
     system: z.string().min(1).exactOptional().describe('The system message'),
-    maxTokens: z.int().min(1).exactOptional().describe('The most tokens to generate'),
+    maxTokens: z.int().min(1).exactOptional().describe('The maximum number of tokens to generate'),
     temperature: z.number().min(0).max(2).exactOptional(),
     reasoningEffort: z
       .enum(schema.EFFORTS)

@@ -72,7 +72,7 @@ export const findContent = defineRoute({
     within: z.string().min(1).max(4096).exactOptional().describe('Only at or below this address'),
     from: time.exactOptional().describe('From this time on, Unix ms'),
     to: time.exactOptional().describe('Up to this time, Unix ms'),
-    limit: z.number().int().min(1).max(500).default(10).describe('Most hits'),
+    limit: z.number().int().min(1).max(500).default(10).describe('The maximum number of hits'),
     offset: z.number().int().min(0).max(10_000).default(0).describe('How many hits to leave out at the start'),
     words: z.boolean().default(false).describe('Search only words, even if the cell has an embedding model'),
     wait: z.boolean().default(false).describe('Answer only when the index is complete'),

@@ -60,7 +60,10 @@ async function unpack(
       throw new CodedError('E_PATH_UNSAFE', `${path} contains a backslash, which this system does not allow in names`)
     // A link below another link would be made wherever that one leads.
     if (below !== '' && !made.has(below.slice(0, below.lastIndexOf('/'))))
-      throw new CodedError('E_TAR', `the entry ${path} is not in a directory of the archive`)
+      throw new CodedError(
+        'E_TAR',
+        `the entry ${path} comes before its directory in the archive, or that directory is missing`,
+      )
     // readTar gives no path with `..`, and all that is under `place` was made here; links come last, so none is followed.
     const file = encodeName(place + below)
     if (link !== undefined) links.push([file, link, attributes])

@@ -64,7 +64,9 @@ export const statContent = defineRoute({
     shallow: z
       .boolean()
       .exactOptional()
-      .describe('Read only the root block; `dagSize` is then what it states, and `blocks` counts it and its links'),
+      .describe(
+        'Read only the root block; `dagSize` is then the size that the root states, and `blocks` counts the root and its links',
+      ),
     stale,
   }),
   answers: { document: statDocument },

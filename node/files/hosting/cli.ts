@@ -16,7 +16,7 @@ export const register: Register = (program, io) => {
       retainSeconds: { value: 'time', help: 'how long content stays after the tenant releases it; 30d by default' },
       share: {
         value: 'cells',
-        help: 'let its successor read its pins, after it has lost all machines; `none` ends that',
+        help: 'if the tenant has lost all its machines, let this new cell read its pins; `none` ends that',
       },
     },
     examples: [

@@ -42,7 +42,7 @@ export function registerIpns(name: Command, io: Io): void {
   routeVerb(name, io, importName, {
     name: 'import',
     flags: { record: { value: 'file' } },
-    description: 'make a name follow someone else’s IPNS name until it is set by hand',
+    description: 'make a name follow someone else’s IPNS name, until you run `name set` for it',
     examples: [`kairos name import ${IPNS} docs`],
     meant: async ({ record, ...given }) => ({
       ...given,

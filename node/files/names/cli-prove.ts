@@ -25,7 +25,7 @@ export function registerProofs(name: Command, io: Io): void {
 
   const verify = name
     .command('verify <file>')
-    .description('verify such a proof and print the name’s value; no node is needed')
+    .description('verify a proof from `name prove`, and print the name’s value; no node is needed')
   trustFlags(verify).action(async (file: string, flags: TrustFlags) => {
     const bytes = await readBounded(file, 'give a file that `kairos name prove` wrote', io.signal)
     const document = await verified(io, flags, bytes)

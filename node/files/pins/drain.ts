@@ -134,7 +134,7 @@ async function refuseShort({ cell, mesh, pinsetIndex }: DrainInit): Promise<void
   const { count, first } = await findShort(tree, held(tree, mesh.self, pinsetIndex), isThere)
   if (first === undefined) return
   const example = `${first.name || first.cid} wants ${first.wants} copies, but the other members can hold only ${first.has}`
-  throw new CodedError('E_DRAIN_SHORT', `no other place for ${copies(count)} of this node: ${example}`, {
+  throw new CodedError('E_DRAIN_SHORT', `no other member can take ${copies(count)} of this node: ${example}`, {
     hint:
       'start the members that are away or add one (kairos invite --role full), ask for fewer copies ' +
       '(kairos pin add CID --rmin N), or leave without moving them: kairos leave --no-drain',

@@ -7,7 +7,7 @@ import { examples, sizeArgument, type Register } from '../../base/cli/program.ts
 export const register: Register = (program, io) => {
   const command = staleFlag(program.command('cat <cid>'), io)
     .description('write a file (CID or CID/path) to stdout')
-    .option('--offset <bytes>', 'start here (0, 64KiB)', sizeArgument)
+    .option('--offset <bytes>', 'start at this byte, such as 0 or 64KiB', sizeArgument)
     .option('-l, --length <bytes>', 'the maximum number of bytes', sizeArgument)
     .action(async (path: string, range: { offset?: number; length?: number }) => {
       const client = createClient(io)

@@ -29,9 +29,9 @@ const VERDICTS = {
 export const register: Register = (program, io) => {
   const command = program
     .command('attest')
-    .description('check with a member’s TPM what its machine has booted')
+    .description('use a member’s TPM to check which software its machine has booted')
     .argument('<node>', 'a name or peer id')
-    .option('--accept', 'accept the measurements that it has now')
+    .option('--accept', 'accept the member’s present measurements')
     .option('--roots <file>', 'the manufacturer’s certificates in PEM; with --accept, they enrol the TPM')
     .addOption(pcrsOption('with --accept, the measurements that count; 0,2,4,7 by default'))
     .addOption(new Option('-o, --output <file>', 'write the report of a confidential machine').conflicts('accept'))

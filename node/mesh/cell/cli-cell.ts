@@ -51,9 +51,7 @@ function registerRecovery(cell: Command, io: Io): void {
   examples(recover, 'kairos cell recover --dry-run', 'kairos cell recover --yes --rm alpha-2,alpha-3')
   const rejoin = cell
     .command('rejoin')
-    .description(
-      'set the cell’s state on this stopped node aside, so that the node joins its cell again when it starts',
-    )
+    .description('set aside this stopped node’s copy of the cell’s state; the node joins its cell again when it starts')
     .option('-y, --yes', 'do not ask')
     .action(async (flags: { yes?: true }) => (await import('./recovery/recover.ts')).rejoinCell(io, flags))
   examples(rejoin, 'kairos cell rejoin --yes')

@@ -78,7 +78,7 @@ export const grantRight = defineRoute({
   policy: 'admin',
   waitsFor: 'the cell to agree',
   summary: 'Gives a member without a vote the right to invite nodes into the cell, until the member is removed.',
-  params: z.strictObject({ peer, right: z.enum(['issue']).describe('Only `issue`') }),
+  params: z.strictObject({ peer, right: z.enum(['issue']).describe('The right to grant') }),
   answers: { document: grantDocument },
 })
 

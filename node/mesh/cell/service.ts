@@ -301,7 +301,7 @@ export class NodeCell implements CellService {
    */
   async #admit(peer: PeerId, incarnation: Uint8Array) {
     if (this.#cell === undefined)
-      throw new CodedError('E_NO_QUORUM', 'the node that was asked has not joined it either')
+      throw new CodedError('E_NO_QUORUM', 'the node that was asked has not joined the cell either')
     const admitted = await this.#admin.admit(peer, incarnation)
     // The node gets its Raft id only after this, so it never votes.
     await restoreSleeper(this.state, peer.toString(), this.#init.headsOf(peer.toString()))

@@ -47,8 +47,8 @@ function registerVote(validators: Command, io: Io): void {
   const command = validators
     .command('vote')
     .argument('<motion>', 'the motion’s id, or a prefix of it', motionArgument)
-    .description('vote for a motion; one vote on any full node speaks for its operator')
-    .option('--no', 'against it')
+    .description('vote for a motion; any full node can cast its operator’s vote')
+    .option('--no', 'vote against the motion')
     .action(async (motion: string, flags: { no?: true }) => {
       const document = await createClient(io).ask(voteOnMotion, {
         motion,
@@ -97,7 +97,7 @@ function registerOperator(move: Command, io: Io): void {
     move
       .command('operator')
       .description('add an operator with its first nodes, or change the weight or name of an existing one')
-      .option('--name <name>', 'its name for people; by default its present name, or else that of its cell')
+      .option('--name <name>', 'the operator’s display name; by default its present name, or else that of its cell')
       .requiredOption('--cell <cell>', 'its cell')
       .requiredOption(
         '--weight <n>',
@@ -180,7 +180,7 @@ export function whenFlags(command: Command): Command {
       'the epoch at which the change takes effect; by default the earliest possible',
       countArgument(1),
     )
-    .option('--for <duration>', 'the motion lapses after this long; two weeks by default', durationArgument)
+    .option('--for <duration>', 'the motion expires after this long; two weeks by default', durationArgument)
 }
 
 export async function sendMotion(io: Io, change: ChangeDocument, { effectiveAt, for: seconds }: When): Promise<void> {

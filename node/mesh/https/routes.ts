@@ -63,7 +63,7 @@ export const setUpHttps = defineRoute({
       .min(1)
       .max(270)
       .exactOptional()
-      .describe('A name or an address that leads to this home; by default the node finds its address'),
+      .describe('A public name or address of this node; by default the node finds its address'),
     agree: z.boolean().default(false).describe('Agree to the terms of the certificate authority'),
     upnp: z.boolean().exactOptional().describe('Let the node ask the router for its address and for the port'),
     port: z

@@ -165,7 +165,10 @@ export const renameMember = defineRoute({
   policy: 'admin',
   waitsFor: 'the cell to agree',
   summary: 'Gives a node of this cell another name. Its key and its certificate stay as they are.',
-  params: z.strictObject({ peer, name: nameSchema.regex(/^\S(?:.*\S)?$/u, 'begins or ends with a space') }),
+  params: z.strictObject({
+    peer,
+    name: nameSchema.regex(/^\S(?:.*\S)?$/u, 'begins or ends with a space').describe('The new name'),
+  }),
   answers: { document: renameDocument },
 })
 

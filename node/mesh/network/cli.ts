@@ -21,7 +21,7 @@ export const register: Register = (program, io) => {
   routeVerb(peers, io, listPeers, {
     name: 'ls',
     isDefault: true,
-    description: `list them; more than ${MAX_LISTED_PEERS} are summed by cell`,
+    description: `list the peers of this node; with more than ${MAX_LISTED_PEERS}, count them by cell`,
     examples: ['kairos peer ls', 'kairos peer ls --cell alpha --limit 50'],
     isTable: true,
     flags: { cell: { value: 'name' }, after: { value: 'cursor' } },

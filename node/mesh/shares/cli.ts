@@ -14,7 +14,7 @@ const readersOf = ({ audience, isUnconfirmed }: ShareRow): string =>
 export const register: Register = (program, io) => {
   const share = program
     .command('share')
-    .description('show and end what other cells may read; the flag --share of other verbs shares it')
+    .description('list and end shares with other cells; the flag --share of other commands creates them')
   examples(share, 'kairos add -r survey --share beta', 'kairos share ls', 'kairos share rm pin survey')
   routeVerb(share, io, listShares, {
     name: 'ls',
@@ -39,7 +39,7 @@ export const register: Register = (program, io) => {
   })
   routeVerb(share, io, confirmShares, {
     arguments: ['kind', 'name'],
-    description: 'after a restore, admit the nodes and publish and share again what `share ls` shows as unconfirmed',
+    description: 'after a restore, confirm the nodes, public pins and shares that `share ls` shows as unconfirmed',
     examples: ['kairos share confirm', 'kairos share confirm node laptop'],
     warning: () => 'This also brings back any access that you took away after the backup. `kairos share ls` lists it.',
     text: ({ confirmed }) =>

@@ -36,7 +36,7 @@ export function registerStamps(time: Command, io: Io): void {
     .command('verify')
     .argument('<file>', 'the file that was stamped, or - for stdin')
     .argument('[proof]', `its proof; FILE${EXTENSION} by default`)
-    .description('verify by when a file existed; no node is needed')
+    .description('verify a time stamp, and show the time at which its file already existed; no node is needed')
   trustFlags(verify).action(async (file: string, given: string | undefined, flags: TrustFlags) => {
     if (file === '-' && given === undefined)
       throw new CodedError('E_USAGE', 'the proof is missing', { hint: 'name the proof file after the -' })

@@ -17,7 +17,7 @@ export const register: Register = (program, io) => {
   routeVerb(time, io, showTime, {
     name: 'status',
     isDefault: true,
-    description: 'show mesh time with its bound, and how far this machine’s clock is off',
+    description: 'show mesh time with its error bound, and how far this machine’s clock is off',
     examples: ['kairos time status', 'kairos time status --json'],
     text: statusText,
   })

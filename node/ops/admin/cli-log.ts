@@ -16,7 +16,7 @@ export const register: Register = (program, io) => {
   routeVerb(log, io, setLogLevel, {
     arguments: ['level', 'component'],
     flags: {
-      level: { help: 'lowest level' },
+      level: { help: 'the lowest level to log' },
       component: { help: 'a component such as kairos:network; all components by default' },
     },
     description: 'set the lowest level that is logged, until the node stops',

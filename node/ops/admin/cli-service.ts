@@ -23,7 +23,7 @@ const LONGEST_WAIT_S = 180
 const POLL_MS = 200
 
 export const register: Register = (program, io) => {
-  const group = program.command('service').description('keep the node running in the background, from each login on')
+  const group = program.command('service').description('run the node as a service that starts by itself')
   examples(group, 'kairos service install')
   const installing = group
     .command('install')

@@ -8,7 +8,7 @@ import { backupDocument, backupText, reportIncomplete } from './report.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('backup')
-    .description('write a running node to one file, with its key, its local data and the content of all pins')
+    .description('back up a running node to one file, with its key, its local data and the content of all pins')
     .option('-o, --output <file>', 'the new file, or - for standard output')
     .option('--secrets', 'write a sealed key unencrypted')
     .option('--no-secrets', 'leave out the key, the passwords of the configuration and the local data')

@@ -5,7 +5,7 @@ import type { RestoreFlags } from './run-restore.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('restore')
-    .description('restore a node from a backup; it becomes the only voter of a new generation of its cell')
+    .description('restore a node from a backup; the node starts a new generation of its cell, as the only voter')
     .argument('<file>', 'a file from `kairos backup`, or - for standard input')
     .option('--key <file>', 'a file from `kairos key export`, for a backup without the key')
     .addOption(new Option('--key-only', 'restore only a lost node key and change nothing else').conflicts('key'))

@@ -6,7 +6,7 @@ import { pcrsOption, tpmOption } from '../../base/tpm/options.ts'
 import type { SealFlags, UnsealFlags } from './run-seal.ts'
 
 const BACKUP = 'a file from `kairos key export` or `kairos backup --secrets`, or - for standard input'
-const FORCE = 'accept a directory that was put back from an earlier run'
+const FORCE = 'accept a node directory that was restored from an older copy'
 
 export const register: Register = (key, io) => {
   registerSeal(key, io)

@@ -18,7 +18,7 @@ export const register: Register = (program, io) => {
   routeVerb(channel, io, listChannels, {
     name: 'ls',
     isDefault: true,
-    description: 'list the channels, and what waits on this node',
+    description: 'list the channels, and the messages that wait on this node',
     examples: ['kairos channel ls'],
     ownView: { what: 'channels', roles: ['light', 'witness'] },
     text: ({ channels }, _width, _given, role) =>
@@ -33,7 +33,7 @@ export const register: Register = (program, io) => {
   })
   routeVerb(channel, io, notifyChannel, {
     name: 'send',
-    description: 'queue a message; the text - is read from stdin',
+    description: 'queue a message; give - to read its text from stdin',
     examples: ['kairos channel send ops "The backup is done." --title Backup'],
     meant: async (given) =>
       given.text === '-' ? { ...given, text: (await readText(io, '-', 4 * MAX_TEXT_CHARS)).trimEnd() } : given,

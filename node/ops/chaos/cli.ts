@@ -23,7 +23,7 @@ export const register: Register = (program, io) => {
       .command(kind)
       .description(description)
       .option('--for <duration>', 'how long the fault lasts, up to 10m; 60s by default', faultSeconds)
-      .option('--allow-pause', 'accept a pause that the size of the mesh makes unavoidable')
+      .option('--allow-pause', 'accept a pause if the mesh is too small to avoid one')
       .action(async (flags: { for?: number; by?: number; allowPause?: true }) => {
         const params = { kind, forSeconds: flags.for, byMs: flags.by, allowPause: flags.allowPause }
         for await (const row of createClient(io).rows(injectFault, params)) {

@@ -23,7 +23,7 @@ export const register: Register = (program, io) => {
     .option('--for <duration>', 'how far ahead; by default an hour, or as far as the history allows', durationArgument)
     .option(
       '--season <duration>',
-      'the rhythm of a file; by default a day and a week, or a year for months',
+      'the period after which a file’s values repeat; by default a day and a week, or a year for monthly values',
       durationArgument,
     )
     .option('--readings', 'use the kept readings of a signal, and start after the last one')

@@ -37,8 +37,11 @@ export const register: Register = (program, io) => {
     .description('ask whether the mesh is stable, or whether a node can be stopped')
   examples(stable, 'kairos stable', 'kairos stable --without alpha-2 --wait', 'kairos stable -o stable.proof')
   const check = defaultVerb(stable, 'check')
-    .description('ask every cell; exit code 5 if the answer is no')
-    .option('--without <node>', 'ask whether cell, chain and pins survive the stop of this node, and take the lease')
+    .description('ask every cell whether it is stable; exit code 5 if one is not')
+    .option(
+      '--without <node>',
+      'ask whether the named node can stop without harm to cell, chain and pins; if so, it gets the lease to stop',
+    )
     .option('--allow-pause', 'with --without: accept a pause that the size of the mesh makes unavoidable')
     .option('--dry-run', 'with --without: take no lease')
     .option('--wait', 'ask again until the answer is yes, or until --timeout is over')

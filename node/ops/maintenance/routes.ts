@@ -57,7 +57,7 @@ export const askWithout = defineRoute({
   summary: 'Asks whether cell, chain and pins survive the stop of a node, and takes the lease for it if they do.',
   params: z.strictObject({
     peer,
-    allowPause: z.boolean().default(false).describe('Accept a pause that the size of the mesh makes unavoidable'),
+    allowPause: z.boolean().default(false).describe('Accept a pause if the mesh is too small to avoid one'),
     dryRun: z.boolean().default(false).describe('Take no lease'),
   }),
   answers: {

@@ -43,10 +43,14 @@ export function recordingFlags(command: Command): Command {
   return command
     .option('--column <name>', 'the column of the file, by name or number')
     .option('--time-column <name>', 'the column of times, or DATE,TIME for two; by default the one with dates')
-    .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin; by default UTC')
+    .option('--zone <zone>', 'the time zone for times without one, such as Europe/Berlin; by default UTC')
     .option('--where <column=value>', 'read only the rows with this value; repeatable', repeatedArgument)
     .option('--rate <hz>', 'rows per second, also as 1/3600, if the file has no times', rateArgument)
-    .option('--step <duration>', 'use means over this time; by default 5m, or what suits the file', durationArgument)
+    .option(
+      '--step <duration>',
+      'average the values over this time; by default 5m, or what suits the file',
+      durationArgument,
+    )
     .option('--missing <value>', 'a number or word that marks a missing value; repeatable', repeatedArgument)
     .addOption(onBadSample.choices(['stop', 'invalid']))
 }
@@ -58,7 +62,7 @@ export async function readRecording(file: string, flags: RecordingFlags, io: Io)
   if (calendarColumn !== undefined && flags.step === undefined)
     throw new CodedError(
       'E_INPUT_TIME',
-      `the column ${calendarColumn} holds no whole dates, so the step is not known`,
+      `the column ${calendarColumn} holds no complete dates, so the time between rows is unknown`,
       {
         hint: 'write dates as 2026-01-31 and months as 2026-01, or give the time between rows with --step, such as 1d',
       },

@@ -54,7 +54,7 @@ export const register: Register = (program, io) => {
   command.registeredArguments[0]!.choices(FOR_PEOPLE).argParser(topicArgument)
   for (const option of command.options) if (REPEATED.includes(option.long!)) option.argParser(repeatedArgument)
   command
-    .option('--sum', 'sum the answers by cell, and name the nodes that fail, differ or are in a bad state')
+    .option('--sum', 'summarise the answers by cell, and name the nodes that fail, differ or are unhealthy')
     .option('--watch', 'ask again and again until interrupted')
     .option('--every <duration>', 'the pause between two rounds of --watch', limitArgument, 2)
   longFlag(command, io)

@@ -24,7 +24,12 @@ export type QueryRow = z.output<typeof queryRow>
 /** The parameters of a topic. */
 const topicParams = {
   history: z.number().int().min(1).max(100).exactOptional().describe('For coherence: the number of past points'),
-  cid: z.string().min(1).max(256).exactOptional().describe('For pins: only this pin. For block and outside: the block'),
+  cid: z
+    .string()
+    .min(1)
+    .max(256)
+    .exactOptional()
+    .describe('For the topic pins, only this pin; for block and outside, the block to ask about'),
   after: z
     .string()
     .min(1)
@@ -88,7 +93,10 @@ export const queryMesh = defineRoute({
       .exactOptional()
       .describe('Peer id, name or pattern such as web-*; this node by default'),
     peers: texts(64).describe('Several peer ids, names or patterns'),
-    all: z.boolean().default(false).describe('The whole mesh, or this cell for a topic that other cells do not answer'),
+    all: z
+      .boolean()
+      .default(false)
+      .describe('Ask the whole mesh, or only this cell if other cells do not answer the topic'),
     cell: z.string().min(1).max(128).exactOptional().describe('All members of this cell'),
     role: z.array(roleSchema).min(1).max(4).exactOptional().describe('The members with one of these roles'),
     label: texts(MAX_LABELS).describe('The members with this label, as KEY=VALUE; all labels must match'),
@@ -99,7 +107,7 @@ export const queryMesh = defineRoute({
     sort: texts(8).describe('Order the rows by these fields; a - before a field reverses its order'),
     asText: z.boolean().exactOptional().describe('Give the fields as the table shows them, such as 1.5 GiB'),
     strict: z.boolean().exactOptional().describe('Fail after the last row if a node gave no answer'),
-    nodes: z.number().int().min(1).max(MAX_NODES).exactOptional().describe('Ask one page of this many members'),
+    nodes: z.number().int().min(1).max(MAX_NODES).exactOptional().describe('Ask only this many members, as one page'),
     afterNode: z.string().min(1).max(300).exactOptional().describe('`next` of the previous page of members'),
     ...topicParams,
     allRows: z

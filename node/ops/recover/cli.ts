@@ -29,11 +29,10 @@ export const register: Register = (program, io, startNode) => {
     .option('--lost <names...>', 'members of this cell, or cells of other operators, that are gone for good')
     .option('--stolen <names...>', 'members of this cell whose keys are in the wrong hands')
     .addOption(
-      new Option('--accept <request...>', 'agree to another node’s request, by its words or by its line').conflicts([
-        'lost',
-        'stolen',
-        'backup',
-      ]),
+      new Option(
+        '--accept <request...>',
+        'agree to another node’s request, given as its five words or its recovery line',
+      ).conflicts(['lost', 'stolen', 'backup']),
     )
     .option('--backup <file>', 'continue from this backup, because no member has the state of the cell')
     .addOption(
@@ -45,20 +44,23 @@ export const register: Register = (program, io, startNode) => {
       ]),
     )
     .addOption(
-      new Option('--keep <node>', 'of two histories of the cell, keep the one that this node has').conflicts([
+      new Option('--keep <node>', 'if the cell has two histories, keep the one that this node has').conflicts([
         'backup',
         'copy',
       ]),
     )
-    .option('--displace <names...>', 'with --accept: signers of that cell that lose their place although they answer')
-    .addOption(alone('--import', 'bring the pins, names and keys of a history that this node gave up into the cell'))
-    .addOption(alone('--discard', 'give those pins, names and keys up'))
-    .addOption(alone('--line', 'print the line by which another node admits this one'))
+    .option(
+      '--displace <names...>',
+      'with --accept: signers of the requesting cell to remove, although they still answer',
+    )
+    .addOption(alone('--import', 'import the pins, names and keys of a history that this node has given up'))
+    .addOption(alone('--discard', 'discard the pins, names and keys that --import would import'))
+    .addOption(alone('--line', 'print the recovery line with which another node can admit this one'))
     .addOption(alone('--new-key', 'continue the cell from this node under a new key, because its key is revoked'))
     .addOption(alone('--new-store <names...>', 'give up these stores, such as blocks, whose drive is gone for good'))
     .addOption(alone('--cancel', 'withdraw from a recovery that is not finished'))
     .option('--dry-run', 'only show the plan')
-    .option('-y, --yes', 'do not ask, and take only those for lost that you name')
+    .option('-y, --yes', 'do not ask, and treat only the nodes that you name as lost')
     .action(async (flags: RecoverFlags) => {
       const { recover } = await import('./driver.ts')
       await recover(io, flags, startNode!)

@@ -42,7 +42,11 @@ function registerResolution(move: Command, io: Io): void {
       .command('resolution')
       .argument('<document>', 'a file, or the CID of content such as a release')
       .description('pin a document, and propose that the operators adopt it under a name')
-      .requiredOption('--name <name>', 'it replaces an earlier resolution of this name', nameArgument),
+      .requiredOption(
+        '--name <name>',
+        'the name of the resolution, which replaces an earlier one of this name',
+        nameArgument,
+      ),
   ).action(async (given: string, { name, ...when }: When & { name: string }) => {
     const document = CID.parse(await pinDocument(io, given, `resolution ${name}`))
     await sendMotion(io, { type: 'resolution', name, document: document.toV1().toString() }, when)
@@ -54,7 +58,7 @@ function registerRepeal(move: Command, io: Io): void {
   const command = whenFlags(
     move
       .command('repeal')
-      .argument('<name>', 'as `kairos validators` shows it', nameArgument)
+      .argument('<name>', 'the name of the resolution, as `kairos validators` shows it', nameArgument)
       .description('propose that a resolution no longer holds'),
   ).action((name: string, when: When) => sendMotion(io, { type: 'resolution', name, document: null }, when))
   examples(command, 'kairos validator move repeal terms')

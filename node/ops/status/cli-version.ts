@@ -7,7 +7,7 @@ import { type Io } from '../../base/cli/io.ts'
 export const register: Register = (program, io) => {
   const command = program
     .command('version')
-    .description('this program’s version')
+    .description('print this program’s version')
     .action(async () => {
       const document = io.peer === undefined ? version() : await askPeer(io)
       await io.document(document, () =>

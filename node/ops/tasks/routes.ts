@@ -34,6 +34,8 @@ export const runTask = defineRoute({
   path: '/api/v1/tasks/run',
   policy: 'admin',
   summary: 'Runs a task now, and answers when the run has ended.',
-  params: z.strictObject({ name: z.string().min(1).max(128).describe('Its name; hyphens may stand for spaces') }),
+  params: z.strictObject({
+    name: z.string().min(1).max(128).describe('The name of the task; hyphens may stand for spaces'),
+  }),
   answers: { document: taskRow },
 })

@@ -44,7 +44,7 @@ export const register: Register = (program, io) => {
   })
   const rollback = update
     .command('rollback')
-    .description('take the cell back from a release that it has not confirmed')
+    .description('roll back a release that the cell has not confirmed yet')
     .option(...DETACH)
     .action(async ({ detach }: { detach?: true }) => {
       const begun = await createClient(io).ask(rollBackUpdate)
@@ -103,8 +103,8 @@ function registerApply(update: Command, io: Io): void {
   const apply = update
     .command('apply')
     .description('verify a release, and install it on one member of the cell after the other')
-  const readyWithinSeconds = { help: 'take a node back that is not ready in this time (default: 5m)' }
-  const trialSeconds = { help: 'wait this long with the confirmation, so that rollback stays possible' }
+  const readyWithinSeconds = { help: 'roll a node back if it is not ready in this time (default: 5m)' }
+  const trialSeconds = { help: 'delay the confirmation by this long, so that a rollback stays possible' }
   const paramsOf = routeFlags(apply, applyUpdate, { flags: { readyWithinSeconds, trialSeconds } })
   apply.option(...DETACH).action(async (cid: string, flags: { detach?: true; readyWithin?: number }) => {
     const { detach, readyWithin = READY_WITHIN_S } = flags

@@ -85,7 +85,7 @@ export const applyUpdate = defineRoute({
   summary: 'Verifies a release, and begins to install it on one member of the cell after the other.',
   params: z.strictObject({
     cid: cidPath,
-    allowPause: z.boolean().default(false).describe('Accept a pause that the size of the mesh makes unavoidable'),
+    allowPause: z.boolean().default(false).describe('Accept a pause if the mesh is too small to avoid one'),
     readyWithinSeconds: z
       .number()
       .min(1)

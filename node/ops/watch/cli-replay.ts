@@ -9,10 +9,10 @@ import { createWatch, observe, type Episode } from './surprises.ts'
 export function registerReplay(parent: Command, io: Io): void {
   const command = parent
     .command('replay')
-    .description('show the surprises that a recording would have raised, offline')
+    .description('show which alerts of the kind surprise a recording would have raised; no node is needed')
     .argument('<file>', 'CSV, NDJSON or EDF, or - for stdin')
   recordingFlags(command)
-    .option('--budget <n>', 'surprises a day', budgetArgument, 1)
+    .option('--budget <n>', 'how many surprises to allow in a day', budgetArgument, 1)
     .action(async (file: string, flags: RecordingFlags & { budget: number }) => {
       const { values, stepMs, column, momentOf } = await readRecording(file, flags, io)
       const watch = createWatch()

@@ -19,7 +19,7 @@ import {
 } from './routes.ts'
 
 export const register: Register = (program, io) => {
-  const alerts = program.command('alert').description('show what is wrong, and say who is told')
+  const alerts = program.command('alert').description('show alerts, and choose where they are sent')
   examples(alerts, 'kairos alerts', 'kairos alert to ops', 'kairos alert silence stalled/heat --for 2h')
   routeVerb(alerts, io, listAlerts, {
     name: 'ls',
@@ -52,7 +52,7 @@ export const register: Register = (program, io) => {
     text: ({ id }) => `${id} is no longer silenced`,
   })
   routeVerb(alerts, io, relearnSeries, {
-    description: 'forget what is usual for a series, and which of its sites were in step',
+    description: 'forget the usual values of a series and which of its sites were in step, and learn them again',
     examples: ['kairos alert relearn heat'],
     text: ({ name }) => `${printable(name)} is learning again`,
   })
@@ -62,9 +62,9 @@ export const register: Register = (program, io) => {
 function registerTo(parent: Command, io: Io): void {
   const command = parent
     .command('to')
-    .description('send alerts to these channels, besides browsers that have asked; each gets a test first')
+    .description('send a test and then all alerts to these channels; browsers that have subscribed get them too')
     .argument('[channel...]', 'channels from `kairos channel ls`')
-    .option('--none', 'send alerts to no channel but browsers')
+    .option('--none', 'send alerts only to browsers')
     .option('--no-test', 'send no test messages')
     .action(async (channels: string[], { none = false, test }: { none?: boolean; test: boolean }) => {
       if (none === channels.length > 0) throw new CodedError('E_USAGE', 'name at least one channel, or give --none')
@@ -78,7 +78,7 @@ function registerTo(parent: Command, io: Io): void {
 function registerSilence(parent: Command, io: Io): void {
   const command = parent
     .command('silence')
-    .description('keep an alert from being sent for a time; it may be one that does not fire yet')
+    .description('stop sending an alert for a time, even before it fires')
     .argument('<id>', 'the id of an alert, or a kind such as stalled')
     .option('--for <duration>', 'how long; the default is 2h', durationArgument)
     .option('--reason <text>', 'a note for the history')

@@ -145,7 +145,10 @@ function registerUpdate(glyph: Command, io: Io): void {
       const client = createClient(io)
       const files = await glyphFiles(path)
       if (files.length > 1)
-        throw new CodedError('E_USAGE', `${path} holds ${files.length} glyphs: name the file of one`)
+        throw new CodedError(
+          'E_USAGE',
+          `${path} holds ${files.length} glyphs, but this command takes only one; give the path of its file`,
+        )
       const replaces = await glyphMeant(client, text)
       const document = await client.ask(addGlyph, { glyph: await readGlyph(files[0]!, adding(client)), replaces })
       await io.document(document, () => addedText(io, document))

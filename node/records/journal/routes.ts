@@ -36,7 +36,7 @@ export const listJournal = defineRoute({
       .enum(KINDS as [string, ...string[]])
       .exactOptional()
       .describe('Only these'),
-    limit: z.number().int().min(1).max(10_000).default(100).describe('Most entries'),
+    limit: z.number().int().min(1).max(10_000).default(100).describe('The maximum number of entries'),
     peer: whose,
     earlier: z
       .boolean()
@@ -58,7 +58,7 @@ export const orderEntries = defineRoute({
   summary: 'Determines which of two entries came first, even across journals.',
   params: z.strictObject({
     first: place.describe('An entry as NODE#INDEX, or as INDEX in the journal of this node'),
-    second: place.describe('The other one'),
+    second: place.describe('The other entry'),
   }),
   answers: { document: orderDocument },
 })
@@ -101,7 +101,10 @@ export const takeSnapshot = defineRoute({
   summary: 'Records the present state of this node in its journal, and pins it as a block if it can.',
   params: z.strictObject({
     note: z.string().max(300).default('').describe('Text to keep with the state'),
-    shareNote: z.boolean().default(false).describe('Put the note into the block too, which any member can fetch'),
+    shareNote: z
+      .boolean()
+      .default(false)
+      .describe('Also put the note into the snapshot’s block, which any member can fetch'),
     record: z
       .record(z.string(), z.unknown())
       .refine(

@@ -46,7 +46,7 @@ export const register: Register = (program, io) => {
     .command('snapshot')
     .description('record the present state in the journal, pin it, and print its CID')
     .option('--note <text>', 'a text of up to 300 characters to keep with it')
-    .option('--share-note', 'put the note into the block too, which any member can fetch')
+    .option('--share-note', 'also put the note into the snapshot’s block, which any member can fetch')
     .action(async (flags: { note?: string; shareNote?: true }) => {
       const document = await createClient(io).ask(takeSnapshot, flags)
       await io.document(document, () => formatState(document))
@@ -55,7 +55,7 @@ export const register: Register = (program, io) => {
   const show = command
     .command('show')
     .argument('<cid>', 'a snapshot, a stretch or a root', (text) => String(parseMoment(text)))
-    .description('read memory by its CID as `kairos memory CID` does, with a key or for a time')
+    .description('read memory by its CID, optionally with a recovery key or at a given time')
     .option('--at <time>', 'show the phases of this time instead of the last', timeArgument)
     .option(...KEY_FILE)
     .action((cid: string, flags: ReadFlags) => read(io, cid, flags))
@@ -88,15 +88,15 @@ async function read(io: Io, cid: string, { at, keyFile }: ReadFlags): Promise<vo
 function registerKeep(memory: Command, io: Io): void {
   const command = memory
     .command('keep')
-    .description('have the full nodes seal their journals into pinned content every day')
+    .description('have the full nodes pin their journals every day, which is called sealing')
   const parse = (text: string): number => (text === 'forever' ? 0 : durationArgument(text))
   const flags = {
-    keepSeconds: { name: 'for', help: 'how long it stays, or `forever`; by default as journal.keep_s says', parse },
-    spaceBytes: { help: 'beyond this the oldest is given up; by default a tenth of the quota' },
+    keepSeconds: { name: 'for', help: 'how long to keep the memory, or `forever`; by default journal.keep_s', parse },
+    spaceBytes: { help: 'delete the oldest memory beyond this size; by default a tenth of the quota' },
     with: { value: 'cells', help: 'have exactly these other operators keep a copy' },
     revokeOthers: {
       name: 'revoke-other-keys',
-      help: 'make the key of --key-file the only one for what is sealed from now on',
+      help: 'let only the key of --key-file open the memory that is sealed from now on',
     },
   }
   const paramsOf = routeFlags(

@@ -133,7 +133,7 @@ export const keepMemory = defineRoute({
   subject: ['off', 'keepSeconds', 'spaceBytes', 'with', 'revokeOthers'],
   summary: 'Has the full nodes seal their journals daily, beginning now. An absent setting stays as it is.',
   params: z.strictObject({
-    off: z.boolean().default(false).describe('Seal nothing more'),
+    off: z.boolean().default(false).describe('Stop sealing the journals'),
     keepSeconds: z.number().min(0).max(3_155_760_000).exactOptional().describe('0 sets no limit'),
     spaceBytes: z.number().int().min(1).exactOptional(),
     with: z.array(cellName).max(16).exactOptional().describe('All cells that are to keep a copy'),

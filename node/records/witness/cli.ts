@@ -24,7 +24,7 @@ export const register: Register = (program, io) => {
     })
   examples(command, 'kairos witness ls --json')
   routeVerb(witness, io, showWitnessStatus, {
-    description: 'check this node’s own journal, and show its four layers and its observed uptime',
+    description: 'check this node’s own journal, and show the node’s four witness layers and its observed uptime',
     examples: ['kairos witness status'],
     text: (observed) => statusText(observed),
     exitCode: ({ problems }) => (problems.some(isFault) ? EXIT.unhealthy : EXIT.ok),

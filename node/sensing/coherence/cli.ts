@@ -27,7 +27,7 @@ function registerLive(coherence: Command, io: Io): void {
     'also show the transducers and the reports of the sensors',
   )
     .description('show this node’s T_sync, the signed T_global, and which node is out of step')
-    .option('--clocks', 'show the machines’ clocks, even if the sensors make the headline')
+    .option('--clocks', 'show the coherence of the machines’ clocks, even if the mesh has sensors')
     .option('--watch', 'refresh until Ctrl-C')
     .option('--every <duration>', 'the refresh interval for --watch', limitArgument, 1)
     .action(async (flags: { clocks?: true; watch?: true; every: number }) => {

@@ -144,7 +144,7 @@ function answererOf(node: NodeContext, site: Site, server: CellServer | undefine
       const table = (await kept?.open(request, signal)) ?? NO_TABLE
       if (request.op === 'open-series') return tableToBytes(table)
       if (table.keys().every((series) => series === PLAIN)) return toBytes(table.get(PLAIN) ?? NO_READINGS)
-      throw new CodedError('E_READINGS_PARTIAL', 'the backlog has series')
+      throw new CodedError('E_READINGS_PARTIAL', 'the backlog holds several series, but a plain signal was requested')
     }
     if (server === undefined) throw notFull()
     if (request.op === 'signals') return server.signals(asker)

@@ -13,7 +13,7 @@ export const register: Register = (program, io) => {
   const command = program
     .command('rollup')
     .description('show past coherence or a signal by the minute or the hour')
-    .addOption(new Option('--of <series>', 'whose coherence; the node’s by default').choices(['node', 'mesh']))
+    .addOption(new Option('--of <series>', 'whose coherence to show; this node’s by default').choices(['node', 'mesh']))
     .addOption(new Option('--signal <name>', 'one of this node’s signals, instead of coherence').conflicts('of'))
     .addOption(new Option('--step <step>', 'the length of a row; an hour by default').choices(['minute', 'hour']))
     .option('--from <time>', 'start at this time, or this long ago; one day by default', timeArgument)

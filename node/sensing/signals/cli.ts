@@ -107,7 +107,7 @@ function yieldToSignalNames(program: Command, signal: Command): () => Command | 
 
 function registerShow(signal: Command, io: Io, displaced: () => Command | undefined): void {
   const command = longFlag(signal.command('show', { isDefault: true }), io)
-    .description('show how far the sites of a signal are together, and who lags')
+    .description('show how well the sites of a signal are in step, and which of them lag')
     .argument('[name]', 'the signal; without it, all signals are listed')
     .option('--reference <site>', 'the site that lags are measured against; by default this node')
     .option('--from <time>', 'compare the kept readings from this time on, or from this long ago', timeArgument)
@@ -148,7 +148,7 @@ function registerShow(signal: Command, io: Io, displaced: () => Command | undefi
 
 function settingFlags(command: Command): Command {
   return command
-    .argument('<name>', 'the same name means the same quantity at every site')
+    .argument('<name>', 'the name of the signal; use one name for one quantity at every site')
     .option('--mqtt <url>', 'subscribe to mqtt[s]://[USER:PASSWORD@]HOST[:PORT]/TOPIC')
     .option('--serial <device>', 'read lines from a serial port, such as /dev/ttyUSB0')
     .option('--baud <n>', 'the speed of the serial port; by default 115200', countArgument(50, 4_000_000))
@@ -157,7 +157,7 @@ function settingFlags(command: Command): Command {
     .option('--station <name>', 'with --pmu: the name or the ID code of the station; by default the first')
     .option('--channel <name>', 'with --pmu: the name or the number of the phasor; by default the first voltage')
     .option('--push', 'accept InfluxDB line protocol; prints the URL and a token')
-    .option('--oscillator', 'have no sensor, and fall into step with the oscillators and sensors of this name')
+    .option('--oscillator', 'use an oscillator as the input; it follows the other signals of this name')
     .option(
       '--start-phase <degrees>',
       'start the oscillator at this phase instead of that of the others',
@@ -170,14 +170,14 @@ function settingFlags(command: Command): Command {
     .option('--chain', 'feed T_sync and the chain with this rhythm; a node has one such signal')
     .option('--window <duration>', 'with --chain: how long the rhythm must be steady; by default 30s', durationArgument)
     .option('--keep <duration>', 'keep the readings in the cell for this long, such as 365d', durationArgument)
-    .option('--series', 'with --keep: keep every numeric field of every topic or set of tags apart')
+    .option('--series', 'with --keep: keep a separate series for each numeric field of each topic or set of tags')
     .option(
       '--exclude <tag=pattern>',
       'with --series: leave out topics or fields, such as topic=cmnd/# or field=Wifi.*; repeatable',
       repeatedArgument,
     )
     .option('--with <cells>', 'have these other operators keep a copy of the readings', listArgument)
-    .option('--share <cells>', 'let these cells, mesh or none read this signal at all sites of the cell', listArgument)
+    .option('--share <cells>', 'who may read it at all of the cell’s sites: cells, `mesh` or `none`', listArgument)
     .option('--phases', 'the readings are phases in rad instead of samples of a wave')
     .option('--rate <rate>', 'readings per second if they have no times, such as 1000 or 1/10s', rateArgument)
     .option(
@@ -186,10 +186,10 @@ function settingFlags(command: Command): Command {
       durationArgument,
     )
     .addOption(new Option('--times <clock>', 'where the times come from').choices(['host', 'utc', 'count']))
-    .option('--delay <duration>', 'a known latency, which is taken off each time', durationArgument)
+    .option('--delay <duration>', 'a known latency to subtract from each reading’s time', durationArgument)
     .option('--field <name>', 'the field that holds the value; a.b for nested JSON')
     .option('--time-field <name>', 'the JSON field that holds the time')
-    .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin')
+    .option('--zone <zone>', 'the time zone for times without one, such as Europe/Berlin')
     .option('--measurement <name>', 'read only the lines of this measurement')
     .option(
       '--tag <key=value>',
@@ -198,7 +198,7 @@ function settingFlags(command: Command): Command {
     )
     .option(
       '--id-fields <names>',
-      'the JSON fields that tell devices apart, or none; by default auto: id, model and the like',
+      'the JSON fields that identify a device, or `none`; the default `auto` uses id, model and the like',
       listArgument,
     )
 }
@@ -219,7 +219,10 @@ function registerAdd(signal: Command, io: Io): void {
 function registerSet(signal: Command, io: Io): void {
   const command = settingFlags(signal.command('set').description('change the options of a signal, and keep its secret'))
     .option('--unset <options>', 'remove these options, such as field,tag', listArgument)
-    .option('--site <site>', 'on a full node: only give a longer --keep to what the cell holds of this site')
+    .option(
+      '--site <site>',
+      'on a full node: change nothing but the --keep of this site’s readings, which can only grow',
+    )
     .action((name: string, flags: AddFlags & SetFlags) => set(io, name, flags))
   examples(
     command,

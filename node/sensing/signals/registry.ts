@@ -249,7 +249,7 @@ export class Registry {
 
   #requireOwn(name: string): void {
     if (name === DEFAULT_SIGNAL)
-      throw new CodedError('E_INVALID_INPUT', 'the signal default comes from the configuration', {
+      throw new CodedError('E_INVALID_INPUT', 'the configuration defines the signal "default"', {
         hint: 'run `kairos config set signal.source none` and restart the node',
       })
     if (!this.#inputs.has(name)) throw noSignal(`this node has no signal ${name}`)

@@ -63,7 +63,12 @@ const settings = z.strictObject({
   rateHz: z.number().min(1e-8).max(1e7).exactOptional().describe('Readings per second, if they have no times'),
   slotS: z.number().min(1).max(1e8).exactOptional().describe('The length of a slot; by default 1 s or one cycle'),
   times: z.enum(['host', 'utc', 'count']).exactOptional().describe('Which clock the times of the readings come from'),
-  delayMs: z.number().min(0).max(3_600_000).exactOptional().describe('A known latency, which is taken off each time'),
+  delayMs: z
+    .number()
+    .min(0)
+    .max(3_600_000)
+    .exactOptional()
+    .describe('A known latency, which is subtracted from the time of each reading'),
   field: text('The field that holds the value; `a.b` for nested JSON'),
   timeField: text('The JSON field that holds the time'),
   zone: text('The time zone of times that name none, such as `Europe/Berlin` or `+01:00`'),

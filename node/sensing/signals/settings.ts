@@ -50,7 +50,7 @@ export function changedSettings(before: SignalSettings, { unset = [], ...given }
 export function checkSettings(settings: SignalSettings): void {
   const { name, mqtt, serial, pmu, push = false, rhythmHz, level = false, rateHz, slotS, times } = settings
   const { phases = false } = addImpliedSettings(settings)
-  need(name !== DEFAULT_SIGNAL, 'the signal default comes from the configuration', 'use `kairos config set signal.…`')
+  need(name !== DEFAULT_SIGNAL, 'the configuration defines the signal "default"', 'use `kairos config set signal.…`')
   need(!RESERVED.includes(name), `${name} is a subcommand of \`kairos signal\``, 'choose another name')
   if (settings.publish !== undefined) checkPublish(settings.publish, mqtt)
   need(

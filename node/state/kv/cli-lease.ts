@@ -32,7 +32,7 @@ export function registerLeases(kv: Command, io: Io): void {
   examples(grant, 'kairos kv lease grant --for 30s')
   const renew = lease
     .command('renew <id>')
-    .description('give a lease its whole TTL again')
+    .description('reset the remaining time of a lease to its TTL')
     .option('--keep', 'keep renewing the lease until interrupted')
     .action(async (id: string, { keep }: { keep?: true }) => {
       for (const client = createClient(io); ;) {

@@ -36,7 +36,11 @@ export function registerReading(kv: Command, io: Io): void {
   const command = kv
     .command('watch [prefix]')
     .description('print the present keys with a prefix, and then every change')
-    .option('--from <revision>', 'print the changes from this revision on instead', countArgument(1))
+    .option(
+      '--from <revision>',
+      'print the changes from this revision on, instead of the present keys',
+      countArgument(1),
+    )
     .option('--changes', 'leave out the present keys')
     .option('--exact', 'watch only the key that equals the prefix')
     .option('--previous', 'also print the value that each change replaced')
@@ -65,7 +69,9 @@ function registerLs(kv: Command, io: Io): void {
     .option('--count', 'print only the number of keys')
     .option('--limit <n>', 'list at most this many', countArgument(1))
     .option('--revision <n>', 'list the keys as they were at this revision', countArgument(1))
-    .addOption(new Option('--sort-by <field>', 'sort by this').choices(['key', 'version', 'create', 'mod', 'value']))
+    .addOption(
+      new Option('--sort-by <field>', 'the field to sort by').choices(['key', 'version', 'create', 'mod', 'value']),
+    )
     .option('--descending', 'reverse the order')
     .action(async (prefix = '', { count, limit, revision, sortBy, descending, keysOnly }: LsFlags) => {
       const client = createClient(io)

@@ -51,7 +51,8 @@ export const register: Register = (program, io) => {
       `the cell’s files took ${humanSize(bytesBefore)}, and now take ${humanSize(bytes)}`,
   })
   routeVerb(kv, io, advanceKeys, {
-    description: 'move the store past a revision that clients have seen elsewhere, and discard its history',
+    description:
+      'raise the store’s revision above one that clients have seen in another store, and discard the history',
     examples: ['kairos kv advance 48000000'],
     text: ({ revision }) => `the store is at revision ${revision}`,
   })

@@ -130,7 +130,7 @@ export const defragmentKeys = defineRoute({
   policy: 'admin',
   action: WRITE,
   path: '/api/v1/kv/defrag',
-  summary: 'Returns the room of deleted keys and compacted history to this node’s disk.',
+  summary: 'Frees the disk space of deleted keys and compacted history on this node.',
   params: nothing,
   answers: { document: z.object({ bytesBefore: count, bytes: count }) },
 })

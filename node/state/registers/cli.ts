@@ -16,7 +16,7 @@ export const register: Register = (program, io) => {
   examples(reg, 'kairos reg set crew/plan north', 'kairos reg get crew/plan')
   routeVerb(reg, io, routes.setRegister, {
     flags: WAS,
-    description: 'write a value over all values that this node has seen; the value - reads stdin',
+    description: 'write a value, which replaces all values that this node has seen; give - to read it from stdin',
     examples: ['kairos reg set crew/plan north', 'kairos reg set crew/plan north --with crew/ship=tern'],
     meant: async (given) =>
       given.value === '-' ? { ...given, value: await readText(io, '-', MAX_VALUE_BYTES) } : given,
@@ -48,7 +48,8 @@ export const register: Register = (program, io) => {
   })
   routeVerb(reg, io, routes.observeRegister, {
     flags: { ...WAS, pick: { value: 'value' } },
-    description: 'resolve concurrent values by a rule; entangled keys take theirs from the same write',
+    description:
+      'choose one of several concurrent values by a rule; entangled keys get their values from the same write',
     examples: ['kairos reg observe crew/plan --rule latest', 'kairos reg observe crew/plan --pick north'],
     text: lineOf,
   })

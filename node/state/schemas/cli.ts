@@ -50,7 +50,7 @@ export const register: Register = (program, io) => {
 }
 
 function modeOption(): Option {
-  const description = 'how versions must agree; the default is the last mode of this schema, or backward'
+  const description = 'how a new version must be compatible; the default is this schema’s last mode, or backward'
   return new Option('--compatibility <mode>', description).choices(compatibility.options)
 }
 

@@ -94,7 +94,7 @@ function registerCreate(token: Command, io: Io): void {
       'how long the token is valid; one day by default, or a year with --certificate',
       durationArgument,
     )
-    .option('--renew-for <duration>', 'for how long its holder can renew it', durationArgument)
+    .option('--renew-for <duration>', 'how long the holder may keep renewing the token', durationArgument)
     .option(
       '--certificate <directory>',
       'also write a client certificate that stands for the token, for etcd’s clients',

@@ -25,7 +25,7 @@ function registerPub(parent: Command, io: Io): void {
     .argument('<subject>', 'words that are separated by dots')
     .argument('[message]', 'at most 64 KiB; the default is stdin')
     .option('--lines', 'publish each line of stdin as a message; a refused line is named and skipped')
-    .option('--local', 'deliver only to subscribers on this node, without a budget')
+    .option('--local', 'deliver only to subscribers on this node, without the rate limit')
     .action(async (subject: string, message: string | undefined, { lines, local }: { lines?: true; local?: true }) => {
       if (lines && message !== undefined) throw new CodedError('E_USAGE', 'give either a message or --lines')
       const client = createClient(io)

@@ -7,7 +7,7 @@ export const MAX_BATCH = 10_000
 const subject = z.string().describe('Words that are separated by dots, such as sensors.kitchen')
 const data = z.string().describe('At most 64 KiB')
 const encoding = z.literal('base64').exactOptional().describe('Present if the data are bytes in base64, not text')
-const local = z.boolean().exactOptional().describe('Deliver only to subscribers on this node, without a budget')
+const local = z.boolean().exactOptional().describe('Deliver only to subscribers on this node, without the rate limit')
 const published = z.object({ published: count })
 
 export const publishMessage = defineRoute({

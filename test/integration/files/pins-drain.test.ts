@@ -73,7 +73,7 @@ describe('a full node that holds pins and leaves, with real nodes', () => {
     const { error } = JSON.parse(stderr) as { error: Record<string, string> }
     expect(error).to.include({ code: 'E_DRAIN_SHORT' })
     expect(error['message']).to.match(
-      /^no other place for 1 copy of this node: text wants 2 copies, but .* can hold only 1$/,
+      /^no other member can take 1 copy of this node: text wants 2 copies, but .* can hold only 1$/,
     )
     expect(error['hint']).to.contain('--no-drain')
     expect(await isDraining('c')).to.equal(false)

@@ -102,6 +102,8 @@ describe('two real nodes that want to join while their cell is away', () => {
     await cell.stage.did('b', ['peers', 'connect', cell.address('c')])
     const status = async () => JSON.stringify(await cell.get('b', 'status'))
     await eventually('c has answered', async () => (await status()).includes('refuses to admit this node'))
-    expect(await status()).to.include('refuses to admit this node: the node that was asked has not joined it either')
+    expect(await status()).to.include(
+      'refuses to admit this node: the node that was asked has not joined the cell either',
+    )
   })
 })

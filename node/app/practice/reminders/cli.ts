@@ -55,7 +55,7 @@ export const register: Register = (program, io) => {
 function registerRemind(practice: Command, io: Io): void {
   const command = practice
     .command('remind <glyph>')
-    .description('be reminded of a glyph at a time of day')
+    .description('set a reminder of a glyph for a time of day')
     .requiredOption('--at <time>', 'the time of day, as HH:MM')
     .option('--on <days>', 'such as mon,thu or mon-fri; the default is every day', daysArgument)
     .option('--zone <zone>', 'such as Europe/Berlin; the default is the time zone of this machine')

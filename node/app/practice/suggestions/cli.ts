@@ -12,7 +12,7 @@ export const register: Register = (glyph, io) => {
   const command = glyph
     .command('suggest [words...]')
     .description('suggest glyphs for a wish in plain words, with the reasons; this is no medical advice')
-    .option('-n, --limit <n>', 'the most suggestions (default: 3)', countArgument(1, 100))
+    .option('-n, --limit <n>', 'the maximum number of suggestions (default: 3)', countArgument(1, 100))
     .action(async (words: string[], { limit }: { limit?: number }) => {
       const document = await createClient(io).ask(suggestGlyphs, { text: words.join(' '), limit })
       const { suggestions, notice } = document

@@ -26,7 +26,7 @@ export const suggestGlyphs = defineRoute({
   summary: 'Suggests glyphs for a wish in plain words, and by the sessions that were kept on this node.',
   params: z.strictObject({
     text: queryText.describe('What the person wants, in plain words'),
-    limit: z.int().min(1).max(100).default(3).describe('The most suggestions'),
+    limit: z.int().min(1).max(100).default(3).describe('The maximum number of suggestions'),
   }),
   answers: {
     document: z.object({

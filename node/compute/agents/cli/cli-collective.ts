@@ -22,7 +22,7 @@ const sizeText = (row: route.CollectiveRow): string =>
   `${row.name} has ${counted(row.members, 'member')}${scalingText(row)}${suspensionText(row)}`
 
 export const register: Register = (program, io) => {
-  const group = program.command('collective').description('ask many agents and reduce their answers')
+  const group = program.command('collective').description('ask many agents, and combine their answers')
   examples(
     group,
     'kairos collective start jury judge.ts --count 256',
@@ -64,7 +64,7 @@ export const register: Register = (program, io) => {
 
 function registerScaling(group: Command, io: Io): void {
   routeVerb(group, io, route.autoscaleCollective, {
-    description: 'scale between bounds by the waiting messages; no member loses its state',
+    description: 'adjust the number of members to the number of waiting messages; no member loses its state',
     examples: ['kairos collective autoscale jury --min 2 --max 32', 'kairos collective autoscale jury --off'],
     text: sizeText,
   })
@@ -143,8 +143,8 @@ function registerAsk(parent: Command, io: Io): void {
   type Flags = { vote: route.Verdict['vote']; each?: string; id?: string; pin?: true }
   const ask = parts
     .messageVerb(parent, 'ask', 'the collective', 'ask all members, and gather their answers until --timeout (30s)')
-    .addOption(new Option('--vote <reducer>', 'how the answers become one').choices(route.VOTES).default('all'))
-    .option('--each <file>', 'deal out the items of a JSON array, or of JSON lines; - is stdin')
+    .addOption(new Option('--vote <reducer>', 'how to combine the answers').choices(route.VOTES).default('all'))
+    .option('--each <file>', 'distribute the items of a JSON array, or JSON lines, among the members; - is stdin')
     .option('--pin', 'keep the question, the answers and the result under a CID')
     .action(async (name: string, method: string, json: string | undefined, { vote, each, id, pin }: Flags) => {
       const items = each === undefined ? {} : { each: await itemsOf(io, each) }

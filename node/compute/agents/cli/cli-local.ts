@@ -25,7 +25,7 @@ export function registerNew(parent: Command, io: Io): void {
     .command('new')
     .description('write an example agent, and its types beside it')
     .argument('[file]', 'the file to create; the default is the name of the example')
-    .addOption(new Option('--example <name>', 'which one').choices(choices).default('counter'))
+    .addOption(new Option('--example <name>', 'the example to write').choices(choices).default('counter'))
     .action(async (given: string | undefined, { example }: { example: string }) => {
       const named = given ?? example
       if (/\.m?js$/.test(named)) throw new CodedError('E_INVALID_INPUT', 'the examples are TypeScript: name a .ts file')
@@ -61,7 +61,7 @@ export function registerTest(parent: Command, io: Io): void {
   type Flags = { arg?: Record<string, string>; answer?: Record<string, string>; profile?: string }
   const command = parent
     .command('test')
-    .description('run steps on this machine, each in a new instance, and show their effects without performing them')
+    .description('try the methods of a script on this machine, and show their effects without performing them')
     .argument('<file>', 'the script')
     .argument('[steps...]', 'each is METHOD or METHOD=JSON; without any, the methods are listed')
     .option('--arg <key=value>', 'a value for me.args; may be repeated', pairArgument)

@@ -55,7 +55,10 @@ export function settingFlags(command: Command): Command {
     .option('--every <duration>', 'call `tick` at this interval', (text) => Math.round(durationArgument(text) * 1000))
     .option('--cron <pattern>', 'call `cron` on this schedule, such as "30 2 * * *"')
     .option('--zone <zone>', 'the time zone of --cron; the default is UTC')
-    .option('--when-locked <signal>', 'call these only while the chain signs a lock of this signal, or of clocks')
+    .option(
+      '--when-locked <signal>',
+      'fire the triggers only while the chain reports this signal, or `clocks`, as locked',
+    )
     .option('--label <key=value>', 'run only on members with this label; may be repeated', pairArgument)
     .option('--near <region>', 'prefer members whose label `region` is this')
     .option('--arg <key=value>', 'a value for me.args; may be repeated', pairArgument)

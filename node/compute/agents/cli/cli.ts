@@ -23,7 +23,7 @@ export const register: Register = (program, io) => {
   registerMessages(agent, io)
   routeVerb(agent, io, route.listAgents, {
     name: 'ls',
-    description: 'list the agents, where they run and how they are',
+    description: 'list the agents with their nodes and states',
     examples: ['kairos agent ls', 'kairos agent ls --collective jury'],
     text({ agents }) {
       if (agents.length === 0) return 'no agents; `kairos collective ls` lists the collectives'
@@ -47,7 +47,7 @@ export const register: Register = (program, io) => {
       ]),
   })
   routeVerb(agent, io, route.listFailed, {
-    description: 'list the messages and effects that were set aside',
+    description: 'list the failed messages and effects of an agent',
     examples: ['kairos agent failed counter'],
     text({ failed }) {
       const rows = failed.map((one) => [one.id, one.time, one.method, parts.shown(one.arg).slice(0, 40), one.reason])
@@ -81,7 +81,7 @@ function registerStart(parent: Command, io: Io): void {
   examples(start, 'kairos agent start watch watch.ts --on peer.banned --allow notify:ops')
   const update = parts
     .withoutFlag(parts.settingFlags(parent.command('update')))
-    .description('replace the script or the given settings between two steps; the state stays')
+    .description('replace the script or the given settings of an agent; it keeps its state')
     .argument('<name>', 'the agent')
     .argument('[file]', 'the new script')
     .action(async (name: string, file: string | undefined, flags: parts.SettingFlags) => {
@@ -135,7 +135,7 @@ function registerLogs(parent: Command, io: Io): void {
 
 function registerChanges(parent: Command, io: Io): void {
   routeVerb(parent, io, route.retryFailed, {
-    description: 'queue what was set aside again, or drop it',
+    description: 'retry the failed messages and effects of an agent, or drop them',
     arguments: ['name', 'id'],
     examples: ['kairos agent retry counter', 'kairos agent retry counter 1f --drop'],
     text: ({ count, isDropped }) => `${isDropped ? 'dropped' : 'queued'} ${counted(count, 'message')}`,

@@ -11,7 +11,7 @@ const period = z
 
 export const retention = z.object({
   keepSeconds: z.number().describe('How long earlier versions are kept'),
-  thinAfterSeconds: z.number().describe('The age beyond which one version of each day is kept'),
+  thinAfterSeconds: z.number().describe('Keep only one version of each day beyond this age'),
 })
 
 export const keepFolder = defineRoute({
@@ -23,7 +23,7 @@ export const keepFolder = defineRoute({
   params: z.strictObject({
     name,
     keepSeconds: period.optional().describe('How long earlier versions are kept'),
-    thinAfterSeconds: period.optional().describe('The age beyond which one version of each day is kept'),
+    thinAfterSeconds: period.optional().describe('Keep only one version of each day beyond this age'),
   }),
   answers: { document: retention.extend({ name: z.string(), id: z.string() }) },
 })

@@ -42,7 +42,7 @@ export const revokeFolderKey = defineRoute({
   path: '/api/v1/folders/{name}/keys/{key}',
   policy: 'admin',
   subject: [],
-  summary: 'Revokes a further recovery key, so that it opens no later change.',
+  summary: 'Revokes a further recovery key, so that it cannot decrypt later changes.',
   params: z.strictObject({ name, key: z.string().min(1).max(64).describe('The id of the key') }),
   answers: { document: named.extend({ key: z.string(), warnings }) },
 })

@@ -92,23 +92,30 @@ export const register: Register = (program, io) => {
     .option('--dereference', 'follow symbolic links instead of adding the links')
     .option('--ignore <pattern>', 'leave out the paths that match, as in .gitignore; may be repeated', repeatedArgument)
     .option('--ignore-rules-path <file>', 'leave out the paths that the rules in this file match')
-    .option('--preserve-mode', 'store the permissions, with the CIDs that `ipfs add` makes')
-    .option('--preserve-mtime', 'store the times of modification, with the CIDs that `ipfs add` makes')
+    .option('--preserve-mode', 'store the permissions; the CIDs match those of `ipfs add`')
+    .option('--preserve-mtime', 'store the modification times; the CIDs match those of `ipfs add`')
     .option('-n, --only-hash', 'print the CIDs without storing anything; no node is needed')
     .option('--car', 'import the blocks of a CAR archive')
     .option('--by-path', 'let the node read the file itself, and fail if it cannot')
     .addOption(
-      new Option('--cid-version <n>', 'make the CIDs that `ipfs add` makes; its default is 0').choices(['0', '1']),
+      new Option('--cid-version <n>', 'make the same CIDs as `ipfs add`, whose default version is 0').choices([
+        '0',
+        '1',
+      ]),
     )
     .option('--raw-leaves', 'as in `ipfs add`: store the data of files in raw blocks')
     .option('--no-raw-leaves', 'as in `ipfs add --raw-leaves=false`')
     .option('--chunker <size-bytes>', 'as in `ipfs add`: the size of the chunks, such as size-262144')
-    .option('--name <name>', 'the name of a single file or of stdin, of the pin, and by which others read it')
+    .option('--name <name>', 'name the pin, and a single file or stdin; other cells read a shared pin by this name')
     .option('--pin', 'also print each pin; the content is pinned anyway, permanently unless --for is given')
     .option('--no-pin', 'do not pin the content, so that garbage collection may remove it')
     .option('--public', 'let anybody read the content from a gateway of the cell')
     .option('--share <cells>', 'let these other operators read the content; `mesh` means all', listArgument)
-    .option('--with <cells>', 'share it by name, and have these operators keep a copy of each version', listArgument)
+    .option(
+      '--with <cells>',
+      'share the content by its name, and have these operators keep a copy of each version',
+      listArgument,
+    )
   waitFlags(expiryFlag(replicationFlags(command))).action((paths: string[], flags: Flags) => add(io, paths, flags))
   examples(
     command,

@@ -105,10 +105,16 @@ function registerAdd(pin: Command, io: Io): void {
       'let these other operators read it; `mesh` means all, and `none` ends that',
       listArgument,
     )
-    .option('--confirm-share', 'share content that no member has built, with everything that it links to')
+    .option(
+      '--confirm-share',
+      'share content even if no member has made its blocks, as after a CAR import; this includes all that it links to',
+    )
     .option('--public', 'let anybody read the content from a gateway of the cell')
     .option('--no-public', 'make a public pin private again')
-    .option('--confirm-public', 'publish content that no member has built, with everything that it links to')
+    .option(
+      '--confirm-public',
+      'publish content even if no member has made its blocks, as after a CAR import; this includes all that it links to',
+    )
     .option('--outside', 'fetch what the mesh lacks from the sources in ipfs.gateways and ipfs.routers')
     .option('--max-size <size>', 'with --outside, fetch at most this much; 1GiB by default', sizeArgument)
   spelled(command, { maxBytes: '--max-size' })
@@ -309,7 +315,7 @@ function lookFlags(command: Command, io: Io): Command {
       timeArgument,
     )
     .option('--created-before <time>', 'only pins made before this time, or before this long ago', timeArgument)
-    .addOption(new Option('--order <order>', 'by this').choices(['cid', 'name', 'created']))
+    .addOption(new Option('--order <order>', 'the field to sort by').choices(['cid', 'name', 'created']))
     .option('--limit <n>', 'how many to list, up to 1000; 100 by default', countArgument(1))
     .option('--after <cursor>', 'continue from the cursor that the previous page printed')
     .option('--all', 'list all pages')
@@ -497,7 +503,7 @@ function registerVerify(pin: Command, io: Io): void {
 function registerPlan(pin: Command, io: Io): void {
   routeVerb(pin, io, planRepairs, {
     description: 'show which copies repair and rebalancing would move, and why; nothing is changed',
-    flags: { limit: { help: 'how many moves and short pins to list; 1000 of each by default' } },
+    flags: { limit: { help: 'how many moves, and pins with too few copies, to list; 1000 of each by default' } },
     examples: ['kairos pin plan', 'kairos pin plan --json'],
     isTable: true,
     ownView: OWN_PINS,

@@ -298,7 +298,9 @@ export class Tracker {
     }
     patient.sort((one, other) => one.running!.movedAt - other.running!.movedAt)
     for (const { running } of patient.slice(0, Math.max(0, patient.length - this.#limits.patient)))
-      running!.controller.abort(new CodedError('E_CONTENT_NOT_FOUND', 'no block of it came, and others wait'))
+      running!.controller.abort(
+        new CodedError('E_CONTENT_NOT_FOUND', 'no block of this pin has arrived, so the waiting pins go first'),
+      )
     for (const task of this.#retries.due(now)) this.#enqueue(task)
     this.#pump()
   }

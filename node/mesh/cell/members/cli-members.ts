@@ -53,7 +53,7 @@ export const register: Register = (program, io) => {
     text: sleepsText,
   })
   routeVerb(members, io, markAlwaysOn, {
-    description: 'give a member that sleeps (peer id or name) a vote again',
+    description: 'mark a sleeping member (peer id or name) as always on, so that it can vote again',
     examples: ['kairos member always-on laptop'],
     text: sleepsText,
   })

@@ -31,7 +31,7 @@ export const register: Register = (program, io) => {
 function registerLs(epoch: Command, io: Io): void {
   const command = longFlag(defaultVerb(epoch, 'ls'), io)
     .description('list final epochs, the newest first')
-    .option('--from <height>', 'from there upward', countArgument(1))
+    .option('--from <height>', 'list upward from this height', countArgument(1))
     .option('--limit <n>', 'how many to list, at most 1000', countArgument(1, 1000), 20)
     .action(async (flags: { from?: number; limit: number }) => {
       const shown: EpochRow[] = []
@@ -80,7 +80,7 @@ function registerExport(epoch: Command, io: Io): void {
     .option('--from <height>', 'start the proof at this epoch, for a verifier who has its checkpoint', countArgument(1))
     .option(
       '--report <node>',
-      'prove that the epoch has the report of this node; by default the local node’s, if it has one',
+      'prove that the epoch contains a report of the named node; by default that of the local node, if any',
     )
     .option('-o, --output <file>', 'the output file; stdout by default, unless that is a terminal')
     .action(async (epoch: number | string, { from, report, output = STDOUT }: ExportFlags) => {
@@ -107,9 +107,13 @@ async function heightOf(client: Client, epoch: number | string | undefined): Pro
   const [height, ...others] = found
   if (height !== undefined && others.length === 0) return height
   const how = height === undefined ? 'none' : `${found.length}`
-  throw new CodedError('E_INVALID_INPUT', `of the newest ${MAX_LISTED} epochs ${how} begin with ${epoch}`, {
-    hint: 'give its height; `kairos epoch ls` lists them',
-  })
+  throw new CodedError(
+    'E_INVALID_INPUT',
+    `among the newest ${MAX_LISTED} epochs, ${how} have a CID that begins with ${epoch}`,
+    {
+      hint: 'give its height; `kairos epoch ls` lists them',
+    },
+  )
 }
 
 const MESH = 'bafyreibktxmqsilj77dmhxsyuwoipknvlebezzrgwysixtpkpa3qyj2vtq'

@@ -34,7 +34,7 @@ export const register: Register = (program, io) => {
   })
   routeVerb(chain, io, followRecovery, {
     description:
-      'catch up from a checkpoint, or follow the recovery that it names; the other nodes of a full node’s cell do the same',
+      'catch up from a checkpoint, or follow the recovery that it names; on a full node, this applies to the whole cell',
     examples: [`kairos chain follow ${CHECKPOINT}`],
     text: recoveryText,
   })

@@ -35,12 +35,14 @@ export const register: Register = (program, io) => {
     .command('init')
     .description('create a key, a configuration and a one-node mesh, or a founder’s entry for a larger mesh')
     .option('--name <name>', 'name of this node; by default the host name')
-    .addOption(new Option('--role <role>', 'what it does').choices(['full', 'light', 'witness', 'relay']))
+    .addOption(new Option('--role <role>', 'the role of this node').choices(['full', 'light', 'witness', 'relay']))
     .option('--cell <cell>', 'name of its cell, the group of one operator’s nodes')
     .option('--listen <address...>', 'multiaddrs to listen on')
     .addOption(profileOption())
     .option('--founder', 'print the public entry for `kairos genesis create` instead of creating a mesh')
-    .addOption(new Option('--genesis <file>', 'adopt this genesis as one of its founders').conflicts('founder'))
+    .addOption(
+      new Option('--genesis <file>', 'use this genesis, which must list this node as a founder').conflicts('founder'),
+    )
     .addOption(idleEpochOption().conflicts(['founder', 'genesis']))
     .addOption(referenceOption().conflicts(['founder', 'genesis']))
     .action((flags: InitFlags) => atWorkplace(io, (place) => init(io, place, flags)))

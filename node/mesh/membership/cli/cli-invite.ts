@@ -45,7 +45,7 @@ export const register: Register = (program, io) => {
     .option('--sleeps', 'the full node may be off at any time, like a laptop: it keeps copies, but gets no vote')
     .option('--cell <cell>', 'the cell of the new node; by default this node’s cell')
     .addOption(new Option('--rights <rights...>', 'the rights of the new node').choices(['issue', 'found']))
-    .option('--allow <rights...>', 'the rights of a light node: default, ACTION or ACTION:PREFIX; all lifts the limit')
+    .option('--allow <rights...>', 'a light node’s rights: `default`, ACTION, ACTION:PREFIX, or `all` for no limit')
     .addOption(
       new Option('--folder <folder>', 'invite a light node that is limited to this folder').implies({ role: 'light' }),
     )

@@ -28,8 +28,8 @@ export const register: Register = (program, io) => {
       'multiaddrs (with /p2p/) of other full nodes of the cell that have the rights of the ticket’s signer',
     )
     .addOption(profileOption())
-    .addOption(tpmOption('prove this TPM if the ticket requires one, and use it for `kairos attest`'))
-    .option('--dry-run', 'only show who invites, and to what')
+    .addOption(tpmOption('use this TPM if the ticket requires one, and for `kairos attest`'))
+    .option('--dry-run', 'only show who has made the ticket, and what it grants')
     // There are several parts if a ticket was pasted with line breaks and without quotes.
     .action((parts: string[], flags: JoinFlags) => (flags.dryRun ? preview : join)(io, parts.join(' '), flags))
   examples(command, 'kairos join kairos1…', 'kairos join kairos1… --at /ip4/192.0.2.7/tcp/18789/p2p/12D3KooW…')

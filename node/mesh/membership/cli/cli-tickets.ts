@@ -39,7 +39,7 @@ export function registerTickets(invite: Command, io: Io): void {
 function readIdOrTicket(given: string): { id: string } | { ticket: string } {
   if (/kairos1/i.test(given)) return { ticket: given }
   if (TICKET_ID.test(given.toLowerCase())) return { id: given.toLowerCase() }
-  throw new CodedError('E_INVALID_INPUT', 'this is neither a ticket nor the id of one', {
+  throw new CodedError('E_INVALID_INPUT', 'this is neither a ticket nor a ticket’s id', {
     hint: '`kairos invite ls` lists the ids; give at least four of their characters',
   })
 }

@@ -16,7 +16,7 @@ export function idleEpochOption(): Option {
 export function referenceOption(): Option {
   return new Option(
     '--reference <kind>',
-    'what signals are compared with: each other (mesh), a fixed oscillator, or each other once two sites report (auto, the default)',
+    'what signals are compared with; auto (the default) uses a fixed oscillator until two sites report, and then the mesh',
   ).choices(['auto', 'mesh', 'oscillator'])
 }
 

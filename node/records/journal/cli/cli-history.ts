@@ -27,7 +27,7 @@ export function register(coherence: Command, io: Io): void {
   const command = longFlag(coherence.command('history'), io, 'also show |T|² of the sensors')
     .description('show the past T_sync and T_global, oldest first')
     .option('--since <duration>', 'start this long ago', durationArgument)
-    .option('--limit <n>', 'most points', countArgument(1), 100)
+    .option('--limit <n>', 'the maximum number of points', countArgument(1), 100)
     .option('--from <time>', 'read the journal from this time, or from this long ago; one day by default', timeArgument)
     .option('--to <time>', 'read the journal up to this time', timeArgument)
     .option('--peer <peer>', 'show another node, from the local copy of its journal')

@@ -44,7 +44,7 @@ function registerRenew(journal: Command, io: Io): void {
   const command = journal
     .command('renew')
     .description(
-      'abandon the journal and start a new one; for a restored node whose witness knows entries that it lost',
+      'abandon the journal and start a new one; use this if a witness knows entries that a restored node has lost',
     )
     .option('--yes', 'do not ask')
     .action(async ({ yes }: { yes?: true }) => {
@@ -71,7 +71,7 @@ function registerList(journal: Command, io: Io): void {
     .option('--to <time>', 'end at this time', timeArgument)
     .option('--after <index>', 'after this entry', countArgument(0))
     .option('--kind <kind>', `one of ${KINDS.join(', ')}`)
-    .option('--limit <n>', 'most entries', countArgument(1, 10_000), 100)
+    .option('--limit <n>', 'the maximum number of entries', countArgument(1, 10_000), 100)
     .option(...PEER)
     .action(async (flags: ListFlags) => {
       requireKind(flags.kind)

@@ -67,7 +67,7 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
       '--time-column <name>',
       'the column of times: seconds, Unix times or dates; DATE,TIME or YEAR,MONTH,DAY for several',
     )
-    .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin; by default UTC')
+    .option('--zone <zone>', 'the time zone for times without one, such as Europe/Berlin; by default UTC')
     .option('--where <column=value>', 'read only the rows with this value; repeatable', more)
     .option(
       '--omega <rad/s>',
@@ -75,12 +75,12 @@ export function registerCoherenceAnalyze(coherence: Command, io: Io): void {
       numberArgument,
     )
     .option('--period <s>', 'the period to look for, instead of --omega', numberArgument)
-    .addOption(new Option('--form <form>', 'form of the operator').choices(['ref', 'auto', 'cyclic']).default('ref'))
-    .option('--lag <n>', 'lag of auto and cyclic, in samples', countArgument(1))
+    .addOption(new Option('--form <form>', 'the operator’s form').choices(['ref', 'auto', 'cyclic']).default('ref'))
+    .option('--lag <n>', 'the lag for the forms auto and cyclic, in samples', countArgument(1))
     .option('--tau <s>', 'time constant of the leaky integrator', numberArgument)
     .option(
       '--tau-max <s>',
-      'set the time constant by how long a coherent input needs for a lock; by default 50 blocks',
+      'how long a coherent input should take to lock, which sets the time constant; by default 50 blocks',
       numberArgument,
     )
     .option('--window <n>', 'average the last N samples instead of using the leaky integrator', countArgument(1))

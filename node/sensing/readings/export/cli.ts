@@ -64,10 +64,14 @@ export function registerExport(signal: Command, io: Io): void {
   )
     .option('-o, --output <file>', 'a new file; by default stdout')
     .addOption(formatOption())
-    .option('--step <duration>', 'write the mean, the least and the greatest of each step instead', limitArgument)
+    .option(
+      '--step <duration>',
+      'write the mean, minimum and maximum of each step, instead of the readings',
+      limitArgument,
+    )
     .option(
       '--zone <zone>',
-      'the time zone of the steps’ days, and of times that name none, such as Europe/Berlin; by default UTC',
+      'the time zone for steps of whole days and for times without a zone, such as Europe/Berlin; by default UTC',
     )
     .option('--only-locked', 'leave out the times at which a site was not locked to the others')
     .action(async (name: string, { output = STDOUT, step, from, to, ...others }: Flags) => {

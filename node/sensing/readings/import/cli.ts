@@ -26,7 +26,7 @@ export function registerImport(signal: Command, io: Io): void {
     .argument('<file>', 'CSV as a logger or a spreadsheet saves it, NDJSON or Parquet; - for stdin')
     .option('--column <name>', 'the column of values, by name or number; by default the only one')
     .option('--time-column <name>', 'the column of times, or DATE,TIME for two; by default the one with dates')
-    .option('--zone <zone>', 'the time zone of times that name none, such as Europe/Berlin; by default UTC')
+    .option('--zone <zone>', 'the time zone for times without one, such as Europe/Berlin; by default UTC')
     .addOption(
       new Option('--dates <order>', 'the order in dates such as 01/02/2026, if the file does not show it').choices([
         'dmy',
@@ -38,7 +38,7 @@ export function registerImport(signal: Command, io: Io): void {
     .addOption(onBadSample.choices(['stop', 'invalid']))
     .option(
       '--tag <tag=value>',
-      'a tag of the series to add to, unless the file is an export of series; repeatable',
+      'a tag of the series that gets the readings; not needed for an export of series; repeatable',
       pairArgument,
     )
     .option('--dry-run', 'show how the file is read, and store nothing')

@@ -32,7 +32,7 @@ export function registerProofs(signal: Command, io: Io): void {
 
   const verify = signal
     .command('verify <file>')
-    .description('verify such a proof, and compare its sites; no node is needed')
+    .description('verify a proof from `signal prove`, and compare its sites; no node is needed')
     .option('-o, --output <file>', 'write the verified readings to a new file, or to stdout with -')
     .addOption(formatOption())
     .option('--reference <site>', 'the site that lags are measured against; by default the first')

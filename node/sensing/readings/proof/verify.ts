@@ -40,7 +40,8 @@ export async function readingsIn(
   if (used.size < proof.blocks.size || new Set(entries.map(({ cid }) => cid)).size < proof.segments.size)
     throw refusal('it holds a block that does not belong to its sites and its span')
   if (names.size < (proof.names?.length ?? 0)) throw refusal('it names a series that does not belong to it')
-  if (entries.reduce((sum, { count }) => sum + count, 0) > MAX_PROVED_READINGS) throw refusal('it holds too many')
+  if (entries.reduce((sum, { count }) => sum + count, 0) > MAX_PROVED_READINGS)
+    throw refusal('it holds too many readings')
   const load = (entry: Proved): Columns => loadProved(proof, entry, unzstd)
   function runsOf(segments: readonly Proved[]) {
     const runs = segments.map((entry) => ({ ...entry, load: () => tableOf(load(entry), entry.series) }))

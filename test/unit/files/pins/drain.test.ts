@@ -87,7 +87,8 @@ describe('pins: a node that leaves', () => {
       .catch((error: { code: string; message: string; hint: string }) => error)
     expect(error).to.include({
       code: 'E_DRAIN_SHORT',
-      message: 'no other place for 1 copy of this node: films wants 3 copies, but the other members can hold only 2',
+      message:
+        'no other member can take 1 copy of this node: films wants 3 copies, but the other members can hold only 2',
     })
     expect(error).to.have.property('hint').that.contains('--no-drain').and.contains('invite')
     expect([drained(replica), node.left]).to.deep.equal([false, []])

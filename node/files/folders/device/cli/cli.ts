@@ -41,7 +41,7 @@ function syncVerbs(folder: Command, io: Io): void {
     text: ({ name }) => printable(`${name} is paused`),
   })
   routeVerb(folder, io, routes.resumeFolder, {
-    description: 'sync a paused folder again, and accept the changes that paused it or that wait',
+    description: 'resume a paused folder, and accept the changes that paused it or are held back',
     examples: ['kairos folder resume photos'],
     text: ({ name }) => printable(`${name} is resumed`),
   })
@@ -71,7 +71,7 @@ function statusVerb(folder: Command, io: Io): void {
     .command('status')
     .description('scan a folder, and show its state, copies, devices, conflicts and skipped files')
     .argument('[name]', 'the name or id of the folder; the default is every folder')
-    .option('--wait', 'wait until the current changes are synced, also those of busy files')
+    .option('--wait', 'wait until the current changes are synced, including files that keep changing')
     .option('--verify', 'read every file again, whatever its time stamp says, and wait')
     .action(async (given: string | undefined, { wait = false, verify }: { wait?: boolean; verify?: true }) => {
       const client = createClient(io)
@@ -163,7 +163,7 @@ export const register: Register = (program, io) => {
       ),
   })
   routeVerb(folder, io, routes.setFolderDirectSync, {
-    description: 'allow or forbid that writers hand files to each other while the home cell is away',
+    description: 'turn direct sync on or off; it lets writers exchange files while the home cell is away',
     examples: ['kairos folder direct photos off', 'kairos folder direct photos on'],
     text: ({ name, direct }) =>
       printable(
