@@ -1,37 +1,81 @@
-import { writeFile } from 'node:fs/promises'
-import { expect } from 'chai'
-import { Stage } from '../helpers/processes.ts'
+import { assert } from 'chai'
+import { Operators } from '../helpers/chain/operators.ts'
+import { writeTree } from '../helpers/content/gateway.ts'
+import { eventually } from '../helpers/processes.ts'
 import { INSTALLED, Looking } from './browser.ts'
 
-describe('what leaves the cell, on the page', () => {
-  let stage: Stage
+describe('what leaves the cell, on the page', function () {
+  // Each test continues where the one before has ended.
+  this.bail(true)
+  let mesh: Operators
   let looking: Looking
+  const did = (...args: string[]) => mesh.stage.did('alpha', args)
+  const button = (name: string) => looking.page.getByRole('button', { name })
+  const visit = async (node: string) =>
+    looking.page.goto(`${(await mesh.stage.did(node, ['ui', '--no-open'])).trim()}/content`)
+  const rowOf = (name: string, kind: string) =>
+    looking.page.locator('share-list').getByRole('row', { name: RegExp(`^${name} ${kind} `) })
 
   before(async () => {
-    stage = await Stage.open()
-    await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
-    await stage.runApart('one', [], { bin: INSTALLED })
-    for (const [name, ...flags] of [['survey', '--share', 'mesh'], ['site', '--public'], ['diary']]) {
-      await writeFile(stage.path(name), name)
-      await stage.did('one', ['add', stage.path(name), '--name', name, ...flags])
-    }
-    looking = await Looking.at((await stage.did('one', ['ui', '--no-open'])).trim())
+    mesh = await Operators.open()
+    const { stage } = mesh
+    const env = { KAIROS_SIGNAL_SOURCE: 'none' }
+    await mesh.found(['alpha', 'beta'])
+    await mesh.runApart('alpha', env, INSTALLED)
+    await mesh.run('beta', env)
+    await eventually('alpha has met beta', async () => /beta/.test(await did('peers')))
+    await stage.did('beta', ['host', 'allow', 'alpha', '--space', '10MiB'])
+    await writeTree(stage.path(), { 'my diary': 'a', 'our site': 'b', 'photos/note': 'c', 'survey/trees': 'd' })
+    await did('add', stage.path('my diary'))
+    await did('add', stage.path('our site'))
+    await did('pin', 'add', 'our site', '--public', '--with', 'beta')
+    await did('add', '-r', stage.path('survey'), '--with', 'beta')
+    await did('folder', 'add', stage.path('photos'), '--with', 'beta')
+    await did('folder', 'share', 'photos', (await stage.json<{ peerId: string }>('beta', ['id'])).peerId)
+    await did('space', 'create', 'crew', '--writers', 'alpha,beta')
+    looking = await Looking.at('about:blank')
   })
   after(async () => {
     await looking?.close()
-    await stage?.close()
+    await mesh?.close()
   })
 
-  it('is listed, and a share can be ended', async () => {
+  it('is among the files of the other owner, if it is a data set', async () => {
+    await visit('beta')
+    await looking.page.getByRole('link', { name: '@alpha/survey', exact: true }).waitFor()
+  })
+
+  it('has a pin once its dialog has shared it', async () => {
     const { page } = looking
-    const rowOf = (hasText: string) => page.locator('share-list tr', { hasText })
-    await page.getByRole('link', { name: 'Content', exact: true }).click()
+    await visit('alpha')
     await page.getByText('What leaves this cell').click()
-    await rowOf('site').getByRole('button', { name: 'End the share' }).scrollIntoViewIfNeeded()
-    expect(await rowOf('diary').count()).to.equal(0)
+    await rowOf('our site', 'public').waitFor()
+    assert.equal(await rowOf('my diary', 'pin').count(), 0)
+    await button('copies of my diary').click()
+    await looking.confirm(button('Share with beta…'))
+    await page.getByText('Shared with: beta').waitFor()
+    await page.keyboard.press('Escape')
+    await rowOf('my diary', 'pin').scrollIntoViewIfNeeded()
     await looking.inspect('shares', ['phone', 'laptop'])
-    await looking.confirm(rowOf('survey').getByRole('button', { name: 'End the share' }))
-    await rowOf('survey').waitFor({ state: 'detached' })
-    expect(await stage.did('one', ['share', 'ls'])).to.not.include('survey')
+  })
+
+  it('ends a share while the end of another one is still under way', async () => {
+    const held = Promise.withResolvers<void>()
+    await looking.page.route('**/shares/rm', (route) => held.promise.then(() => route.continue()))
+    await looking.confirm(rowOf('my diary', 'pin').getByRole('button'))
+    await looking.confirm(rowOf('our site', 'public').getByRole('button'))
+    await looking.page.locator('.carried').getByText('The share has ended.').waitFor()
+    held.resolve()
+    await rowOf('my diary', 'pin').waitFor({ state: 'detached' })
+    await rowOf('our site', 'public').waitFor({ state: 'detached' })
+  })
+
+  it('ends every other kind of share', async () => {
+    const rows = ['our site/copy', 'survey/copy', 'survey/name', 'photos/folder', 'photos/copy', 'crew/space']
+    for (const [name, kind] of rows.map((row) => row.split('/'))) {
+      await looking.confirm(rowOf(name, kind).getByRole('button'))
+      await rowOf(name, kind).waitFor({ state: 'detached' })
+    }
+    assert.notMatch(await did('share', 'ls'), /beta|public/)
   })
 })

@@ -1,4 +1,5 @@
 // What a cell stores stays in that cell, unless its owner shares it (docs/features/sharing.md).
+import type { Command } from '../../../protocols/shared/advice.ts'
 import type { Opening, Origin, Tree } from '../../../consensus/cell-state/index.ts'
 import type { Member } from '../../../protocols/admission/types.ts'
 
@@ -17,7 +18,7 @@ export interface Shared {
   /** Besides cells, it may have the word `public`. */
   audience: Audience
   /** The command that ends the sharing, unless `kairos share rm` does. Null means that it is always shared. */
-  end?: string | null
+  end?: Command | null
 }
 
 /** Lists what a feature's agreed state opens to others, whether confirmed or not. A restore holds all of it back. */

@@ -17,7 +17,7 @@ export const SINCE_THE_START = 'This finding counts what has happened since the 
 export const AT_THE_SENSOR = 'The cause is at a sensor.'
 export const REPORT_BUG = suggest`this is a bug: report it with kairos doctor --bundle FILE; ${phrase('restarting the node', RESTART)} clears this finding`
 
-const command = z.object({
+export const commandShape = z.object({
   verb: z.string(),
   args: z
     .array(z.string())
@@ -25,10 +25,10 @@ const command = z.object({
   on: z.enum(PLACES).describe('Where the command is typed'),
   names: z.array(z.string()).exactOptional().describe('The nodes or cells on which it is typed'),
 })
-const action = command
+const action = commandShape
   .extend({
     if: z.enum(PREMISES).exactOptional().describe('What a person must know to be true first'),
-    from: command.exactOptional(),
+    from: commandShape.exactOptional(),
     needs: z.enum(['stop', 'restart', 'empty-directory']).exactOptional(),
   })
   .meta({ id: 'Action' }) satisfies z.ZodType<Action>

@@ -1,5 +1,6 @@
 // The agreed state of functions.
 import { z } from 'zod'
+import { command } from '../../../protocols/shared/advice.ts'
 import {
   defineCommand,
   defineFeatureMap,
@@ -125,4 +126,4 @@ export const openingOf = (of: string, { time }: Version): Opening => ({ kind: 'f
 export const listOpenings: ListOpenings = (tree) =>
   current
     .entries(tree)
-    .map(([of, one]) => ({ ...openingOf(of, one), audience: ['public'], end: `kairos function rm ${of}` }))
+    .map(([of, one]) => ({ ...openingOf(of, one), audience: ['public'], end: command('function rm', [of]) }))

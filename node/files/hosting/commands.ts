@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { command } from '../../../protocols/shared/advice.ts'
 import {
   defineCommand,
   defineFeatureMap,
@@ -120,7 +121,9 @@ export const listOpenings: ListOpenings = function* (tree) {
   for (const { subject, host } of wantedCopies(tree)) {
     const [pin, folder] = [pinOf(tree, subject), isFolder(subject) && subject.slice('folder:'.length).slice(0, 12)]
     if (isMemoryPin(pin)) continue
-    const end = folder ? `kairos folder hosts ${folder} --with ""` : `kairos pin add ${subject} --without ${host}`
+    const end = folder
+      ? command('folder hosts', [folder, '--with', ''])
+      : command('pin add', [subject, '--without', host])
     yield { ...openingOfCopy(tree, subject, host), label: folder || (pin?.name ?? ''), audience: [host], end }
   }
 }

@@ -1,4 +1,5 @@
 // A name stays in its cell until it is shared. Its content and its IPNS record have the same audience.
+import { command } from '../../../protocols/shared/advice.ts'
 import type { Tree } from '../../../consensus/cell-state/index.ts'
 import { MESH, mayRead, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -23,5 +24,5 @@ export function* listShared(tree: Tree): Generator<Shared> {
   for (const share of sharesOfKind(tree, KIND)) if (agreedNames.get(tree, share.name) !== undefined) yield share
   for (const [name, { address, cid }] of publications.entries(tree))
     if (isRecordOpen(tree, name, cid))
-      yield { kind: 'ipns', name: address, label: name, audience: MESH, end: `kairos name unpublish ${name}` }
+      yield { kind: 'ipns', name: address, label: name, audience: MESH, end: command('name unpublish', [name]) }
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { command } from '../../../protocols/shared/advice.ts'
 import {
   defineCommand,
   MAX_GROWTH,
@@ -82,7 +83,7 @@ export const listOpenings: ListOpenings = function* (tree) {
   for (const [key, mark] of publicMarks.entries(tree)) {
     if (current(tree, key, mark) === undefined) continue
     const isName = key.startsWith('@')
-    const end = `kairos pin add ${key}${isName ? ' --follow' : ''} --no-public`
+    const end = command('pin add', [key, ...(isName ? ['--follow'] : []), '--no-public'])
     yield { ...openingOfMark(key), label: isName ? '' : pinOf(tree, key)!.name, audience: ['public'], end }
   }
 }

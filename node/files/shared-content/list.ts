@@ -1,3 +1,4 @@
+import { command } from '../../../protocols/shared/advice.ts'
 import { pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { MESH, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -17,8 +18,8 @@ export function* listSharedContent({ cellState, clock }: NodeContext): Generator
 function rowsOf({ cid, name, metadata }: AgreedPin, { reason, audience }: Grant): Shared[] {
   const row = { kind: reason, name: cid, label: name || (fileNameIn(metadata).fileName ?? ''), audience }
   if (reason === 'pin') return [row]
-  if (reason === 'public') return [{ ...row, audience: ['public'], end: `kairos pin add ${cid} --no-public` }]
-  if (reason === 'copy') return [{ ...row, end: `kairos pin add ${cid} --without ${audience.join(',')}` }]
-  if (reason === 'glyph' || reason === 'snapshot') return [{ ...row, end: `kairos pin rm ${cid}` }]
+  if (reason === 'public') return [{ ...row, audience: ['public'], end: command('pin add', [cid, '--no-public']) }]
+  if (reason === 'copy') return [{ ...row, end: command('pin add', [cid, '--without', audience.join(',')]) }]
+  if (reason === 'glyph' || reason === 'snapshot') return [{ ...row, end: command('pin rm', [cid]) }]
   return reason === 'release' ? [{ ...row, end: null }] : []
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { command } from '../../../protocols/shared/advice.ts'
 import {
   defineCommand,
   defineFeatureMap,
@@ -67,7 +68,7 @@ export const COMMANDS = [shareSet, shareConfirm]
 
 export const listOpenings: ListOpenings = function* (tree, origin) {
   for (const node of listNodeOpenings(tree, origin))
-    yield { ...node, audience: [origin.cell], end: `kairos member rm ${node.name}` }
+    yield { ...node, audience: [origin.cell], end: command('member rm', [node.name]) }
   for (const [key, { audience }] of shares.entries(tree)) {
     const slash = key.indexOf('/')
     yield { kind: key.slice(0, slash), name: key.slice(slash + 1), audience }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { commandShape } from '../../base/host/findings.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
 import { shareParam } from './params.ts'
@@ -10,7 +11,7 @@ const shareRow = z
     label: z.string().nullable().describe('Another name, such as that of a pin'),
     audience: z.array(z.string()).describe('The names of cells, `mesh` or `public`'),
     end: z.string().nullable().describe('The command that ends the sharing; null if it is always shared'),
-    isRemovable: z.boolean().describe('Whether `share rm` ends it'),
+    ending: commandShape.nullable().describe('The same command, as its verb and arguments'),
     isUnconfirmed: z.literal(true).exactOptional().describe('It comes from a backup, and waits for `share confirm`'),
   })
   .meta({ id: 'ShareRow' })

@@ -1,7 +1,7 @@
 import { isUnconfirmed, type Opening } from '../../../consensus/cell-state/index.ts'
-import { command, suggest } from '../../../protocols/shared/advice.ts'
+import { command, formatCommand, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { printable, shellWord, someOf } from '../../base/cli/text.ts'
+import { printable, someOf } from '../../base/cli/text.ts'
 import { MESH, PRIVATE, type Shared } from '../../base/host/audience.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -48,7 +48,7 @@ async function listUnconfirmed({ cellState, membership }: NodeContext): Promise<
     name: subject,
     label: name,
     audience: [self.cell],
-    end: `kairos member rm ${subject}`,
+    end: command('member rm', [subject]),
   }))
   return [...all.filter((one) => isUnconfirmed(cellState!.tree, one)), ...newcomers]
 }
@@ -94,14 +94,14 @@ async function listShared(node: NodeContext): Promise<Listed[]> {
 }
 
 function rowOf({ kind, name, label, audience, end, isUnconfirmed: waits }: Listed): ShareRow {
-  const usual = `kairos share rm ${kind}${kind === ALL.kind ? '' : ` ${shellWord(name)}`}`
+  const ending = end === undefined ? command('share rm', kind === ALL.kind ? [kind] : [kind, name]) : end
   return {
     kind,
     name,
     label: label || null,
     audience: [...audience],
-    end: end === undefined ? usual : end,
-    isRemovable: end === undefined,
+    end: ending && formatCommand(ending).slice(1, -1),
+    ending,
     ...(waits && { isUnconfirmed: waits }),
   }
 }
@@ -122,6 +122,6 @@ async function end(node: NodeContext, { kind, name = ALL.name }: ParamsOf<typeof
   const left = meant.find((one) => one.end !== undefined)
   if (left === undefined) return ended
   throw new CodedError('E_INVALID_INPUT', `the cell still shares ${what} with ${left.audience.join(', ')}`, {
-    hint: left.end === null ? 'this share cannot be ended' : `run \`${left.end}\``,
+    hint: left.end === null ? 'this share cannot be ended' : `run ${formatCommand(left.end!)}`,
   })
 }

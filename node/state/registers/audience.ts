@@ -1,4 +1,5 @@
 // A space goes to the cells that write it, and to those with which one of them has shared it.
+import { command } from '../../../protocols/shared/advice.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
 import { joinAudiences, mayRead, PRIVATE, type Audience, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -31,7 +32,7 @@ export function listShared({ membership, cellState }: Node, spaces: readonly Spa
     const [others, share] = [writers.filter((one) => one !== cell), shareOf(cellState!.tree, 'space', name)]
     return [
       ...(others.length > 0 && writers.includes(cell)
-        ? [{ ...row, audience: others, end: `kairos space rm ${label}` }]
+        ? [{ ...row, audience: others, end: command('space rm', [label]) }]
         : []),
       ...(share === undefined ? [] : [{ ...row, audience: share.audience }]),
     ]

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { command } from '../../../../protocols/shared/advice.ts'
 import {
   defineCommand,
   defineFeatureMap,
@@ -180,6 +181,6 @@ export const listOpenings: ListOpenings = function* (tree, origin) {
       .flat()
       .filter((peerId) => rosterEntry(tree, origin, peerId) === undefined)
     if (others.length > 0 && folders.get(tree, id)?.isRemoved === false)
-      yield { ...openingOf(id), audience: ['its devices'], end: `kairos folder unshare ${id.slice(0, 12)} NODE` }
+      yield { ...openingOf(id), audience: ['its devices'], end: command('folder unshare', [id.slice(0, 12), 'NODE']) }
   }
 }

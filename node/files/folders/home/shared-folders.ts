@@ -1,3 +1,4 @@
+import { command } from '../../../../protocols/shared/advice.ts'
 import { joinAudiences, type Shared } from '../../../base/host/audience.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { isHeldBack } from '../../pins/index.ts'
@@ -16,10 +17,11 @@ export function* listSharedFolders({ cellState, membership }: NodeContext): Gene
     const row = { name: id, label }
     for (const one of new Set(devices))
       if (one !== undefined && one.cell !== membership.self.cell)
-        yield { ...row, kind: 'folder', audience: [one.cell], end: `kairos folder unshare ${label} ${one.peerId}` }
+        yield { ...row, kind: 'folder', audience: [one.cell], end: command('folder unshare', [label, one.peerId]) }
     const audience = joinAudiences(hosts.flatMap(({ host }) => (isHeldBack(tree, subjectOf(id), host) ? [] : host)))
-    if (audience.length > 0) yield { ...row, kind: 'copy', audience, end: `kairos folder hosts ${label} --with ""` }
+    if (audience.length > 0)
+      yield { ...row, kind: 'copy', audience, end: command('folder hosts', [label, '--with', '']) }
   }
   for (const [cid, { folder }] of folderLinks.entries(tree))
-    yield { kind: 'link', name: cid, audience: ['public'], end: `kairos folder unlink ${folder} ${cid}` }
+    yield { kind: 'link', name: cid, audience: ['public'], end: command('folder unlink', [folder, cid]) }
 }

@@ -64,8 +64,19 @@ export const deContent = {
   'What leaves this cell': 'Was diese Zelle verlässt',
   'When a share ends, other cells keep what they have already got.':
     'Wenn eine Freigabe endet, behalten andere Zellen, was sie schon bekommen haben.',
-  'Unconfirmed rows come from a backup, and give no access until you run `kairos share confirm`.':
-    'Unbestätigte Zeilen stammen aus einer Sicherung und geben erst nach `kairos share confirm` Zugriff.',
+  'Unconfirmed rows come from a backup, and give no access until you confirm them.':
+    'Unbestätigte Zeilen stammen aus einer Sicherung und geben erst nach der Bestätigung Zugriff.',
+  Confirm: 'Bestätigen',
+  'It is confirmed.': 'Es ist bestätigt.',
+  '{0} then has the access that it had when the backup was made.':
+    'Für {0} gilt dann wieder der Zugriff aus der Zeit der Sicherung.',
+  'The space {0} is then removed from every node. A space that holds values is kept.':
+    'Der Bereich {0} wird dann von allen Knoten entfernt. Ein Bereich mit Werten bleibt erhalten.',
+  'Pictures and other files': 'Bilder und andere Dateien',
+  'Keep {0}': '{0} behalten',
+  'Read the document': 'Das Dokument lesen',
+  'Before you agree, move what {0} hosts for you.':
+    'Vor der Zustimmung verschieben, was {0} für diese Zelle aufbewahrt.',
   'Shared with': 'Geteilt mit',
   'To end it': 'Zum Beenden',
   'Share with {0}': 'Mit {0} teilen',

@@ -147,6 +147,13 @@ export const de = {
     'Rolle {0}, Zelle {1}, Version {2}, läuft seit {3}, {4} Speicher',
   Addresses: 'Adressen',
   Health: 'Zustand',
+  'The node does not answer any more, so it may or may not have made this change.':
+    'Der Knoten antwortet nicht mehr. Es ist offen, ob er diese Änderung ausgeführt hat.',
+  'This cell starts when the operators have admitted it.':
+    'Diese Zelle startet, sobald die Betreiber sie aufgenommen haben.',
+  'is a light node, which has not started yet.': 'ist ein leichter Knoten, der noch nicht gestartet ist.',
+  'The chain has halted, so no vote is counted until it goes on.':
+    'Die Kette steht still. Stimmen zählen erst, wenn sie weiterläuft.',
   'See the motion': 'Zum Antrag',
   'If this machine died now': 'Wenn dieser Rechner jetzt ausfiele',
   check: 'Prüfung',

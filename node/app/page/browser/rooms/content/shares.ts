@@ -2,13 +2,17 @@ import { html, nothing, type TemplateResult } from 'lit'
 import type { removeFunction } from '../../../../../compute/functions/routes.ts'
 import type { listFolders } from '../../../../../files/folders/device/routes.ts'
 import type { unpublishName } from '../../../../../files/names/routes.ts'
-import type { addPin } from '../../../../../files/pins/routes.ts'
-import type { endShare, listShares, ShareRow } from '../../../../../mesh/shares/routes.ts'
+import type { followName } from '../../../../../files/pins/follow-routes.ts'
+import type { addPin, removePin } from '../../../../../files/pins/routes.ts'
+import type { removePeer } from '../../../../../mesh/cell/routes.ts'
+import type { confirmShares, endShare, listShares, ShareRow } from '../../../../../mesh/shares/routes.ts'
+import type { removeSpace } from '../../../../../state/registers/routes.ts'
 import { get, post } from '../../api.ts'
 import { count, shortCid } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { missing, problem, Room, withCommands } from '../../room.ts'
+import { may, readSelf } from '../../rights.ts'
+import { missing, problem, Room } from '../../room.ts'
 import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
 import { folderPath } from './listing.ts'
@@ -39,23 +43,23 @@ class ShareList extends Room {
     { on: ['pin', 'name'], everyMs: 5000, isCostly: true },
   )
   readonly #folders = new Live(this, (signal) => get<typeof listFolders>('/api/v1/folders', {}, signal))
-  readonly #ending = new Action(this)
+  readonly #self = readSelf(this)
+  readonly #doing = new Action(this)
 
   override render(): TemplateResult | typeof nothing {
     const { value, error } = this.#shares
     if (value === undefined) return missing(error)
     const waiting = value.filter((one) => one.isUnconfirmed)
     const shown = [...waiting, ...value.filter((one) => !one.isUnconfirmed)].slice(0, MAX_ROWS)
-    const advice = t('Unconfirmed rows come from a backup, and give no access until you run `kairos share confirm`.')
+    const advice = t('Unconfirmed rows come from a backup, and give no access until you confirm them.')
     return html`<p class="quiet">${t('When a share ends, other cells keep what they have already got.')}</p>
-      ${waiting.length === 0 ? nothing : html`<p class="watch">${withCommands(advice)}</p>`} ${problem(error)}
-      ${this.#ending.result}
+      ${waiting.length === 0 ? nothing : html`<p class="watch">${advice}</p>`} ${problem(error)} ${this.#doing.result}
       ${tableOf(
         [t('Name'), t('Kind'), t('Shared with'), t('To end it')],
         shown.map((one) => [
           html`<bdi title=${one.name}>${this.#nameOf(one)}</bdi>`,
           one.kind,
-          readersOf(one),
+          this.#readers(one),
           this.#end(one),
         ]),
       )}
@@ -69,40 +73,83 @@ class ShareList extends Room {
   }
 
   #end(row: ShareRow): TemplateResult {
-    if (row.end === null) return html`<span class="quiet">${t('always shared')}</span>`
-    const work = this.canChange ? endingOf(row) : undefined
-    if (work === undefined) return html`<code>${row.end}</code>`
-    const [name, others] = [this.#nameOf(row), row.audience.join(', ')]
-    const loss =
-      row.kind === 'copy'
-        ? t('The copy of {0} is then released by: {1}.', name, others)
-        : row.kind === 'function'
-          ? t('The function {0} is then removed with all its versions.', name)
-          : t('{0} can then no longer be read by: {1}.', name, others)
-    const options = { ask: { loss, verb: t('End the share') }, done: () => t('The share has ended.'), class: 'link' }
-    return this.#ending.button(t('End the share'), work, options)
+    if (row.ending === null) return html`<span class="quiet">${t('always shared')}</span>`
+    const name = this.#nameOf(row)
+    const ending = endingOf(row, name)
+    if (!this.canChange || !may(this.#self.value, 'share.write') || !ending) return html`<code>${row.end}</code>`
+    const ask = { loss: ending.loss, verb: t('End the share') }
+    return this.#doing.button(ask.verb, ending.work, { ask, done: () => t('The share has ended.'), class: 'link' })
+  }
+
+  #readers(row: ShareRow): TemplateResult {
+    const { kind, name, audience, isUnconfirmed } = row
+    const readers = audience.join(', ')
+    if (!isUnconfirmed) return html`${readers}`
+    const confirm = () => post<typeof confirmShares>('/api/v1/shares/confirm', { kind, name })
+    const loss = t('{0} then has the access that it had when the backup was made.', this.#nameOf(row))
+    const options = { ask: { loss, verb: t('Confirm') }, done: () => t('It is confirmed.'), class: 'link' }
+    return html`${readers}
+      <b class="watch">${t('unconfirmed')}</b>
+      ${this.canChange ? this.#doing.button(t('Confirm'), confirm, options) : nothing}`
   }
 }
 
-/** Does what the row's command does. Removing a member, a space or a pin ends more than a share, so it has no button here. */
-function endingOf({ kind, name, audience, end, isRemovable }: ShareRow): (() => Promise<unknown>) | undefined {
-  if (isRemovable) return () => post<typeof endShare>('/api/v1/shares/rm', { kind, name })
-  const [, verb, subverb, subject = '', part = ''] = end!.split(' ')
-  const change = kind === 'copy' ? { without: audience } : { public: false }
-  const endings: Record<string, () => Promise<unknown>> = {
-    'pin add': () => post<typeof addPin>('/api/v1/pins/add', { path: name, ...change, keepExpiry: true }),
-    'name unpublish': () => post<typeof unpublishName>('/api/v1/names/unpublish', { name: subject }),
-    'function rm': () => post<typeof removeFunction>('/api/v1/functions/remove', { name }),
-    'folder hosts': () => post(folderPath(name, 'hosts'), { with: [] } as never, 'PUT'),
-    'folder unlink': () => post(folderPath(subject, 'links', part), {} as never, 'DELETE'),
-    'folder unshare': () => post(folderPath(name, 'nodes', part), {} as never, 'DELETE'),
-  }
-  // The row of a restored folder stands for all its devices, and names none.
-  return part === 'NODE' ? undefined : endings[`${verb} ${subverb}`]
+interface Ending {
+  work: () => Promise<unknown>
+  loss: string
 }
 
-function readersOf({ audience, isUnconfirmed }: ShareRow): TemplateResult {
-  return html`${audience.join(', ')} ${isUnconfirmed ? html`<b class="watch">${t('unconfirmed')}</b>` : nothing}`
+/** Does what the row's command does, and says what that costs. */
+function endingOf({ kind, name, audience, ending }: ShareRow, shown: string): Ending | undefined {
+  const [subject = '', part = ''] = ending!.args
+  const readers = audience.join(', ')
+  const unread = t('{0} can then no longer be read by: {1}.', shown, readers)
+  const released = t('The copy of {0} is then released by: {1}.', shown, readers)
+  const repin = (change: object) =>
+    post<typeof addPin>('/api/v1/pins/add', { path: subject, ...change, keepExpiry: true })
+  const follow = () => post<typeof followName>('/api/v1/names/follow', { name: subject, pin: {}, public: false })
+  switch (ending!.verb) {
+    case 'share rm':
+      return { loss: unread, work: () => post<typeof endShare>('/api/v1/shares/rm', { kind, name }) }
+    case 'pin add':
+      if (kind === 'copy') return { loss: released, work: () => repin({ without: audience }) }
+      return { loss: unread, work: part === '--follow' ? follow : () => repin({ public: false }) }
+    case 'pin rm':
+      return {
+        loss: `${unread} ${t('Every node may then delete its copy of {0}.', shown)}`,
+        work: () => post<typeof removePin>('/api/v1/pins/rm', { path: subject }),
+      }
+    case 'name unpublish':
+      return { loss: unread, work: () => post<typeof unpublishName>('/api/v1/names/unpublish', { name: subject }) }
+    case 'function rm':
+      return {
+        loss: t('The function {0} is then removed with all its versions.', shown),
+        work: () => post<typeof removeFunction>('/api/v1/functions/remove', { name: subject }),
+      }
+    case 'space rm':
+      return {
+        loss: t('The space {0} is then removed from every node. A space that holds values is kept.', shown),
+        work: () => post<typeof removeSpace>('/api/v1/spaces/rm', { name: subject }),
+      }
+    case 'member rm':
+      return {
+        loss: t(
+          '{0} permanently loses its vote and its membership. To rejoin, it needs a new key and a ticket.',
+          shown,
+        ),
+        work: () => post<typeof removePeer>('/api/v1/peers/rm', { peer: subject }),
+      }
+    case 'folder hosts':
+      return { loss: released, work: () => post(folderPath(subject, 'hosts'), { with: [] } as never, 'PUT') }
+    case 'folder unlink':
+      return { loss: unread, work: () => post(folderPath(subject, 'links', part), {} as never, 'DELETE') }
+    case 'folder unshare':
+      // The row of a restored folder stands for all its devices, and names none.
+      if (part === 'NODE') return undefined
+      return { loss: unread, work: () => post(folderPath(subject, 'nodes', part), {} as never, 'DELETE') }
+    default:
+      return undefined
+  }
 }
 
 customElements.define('shares-part', SharesPart)
