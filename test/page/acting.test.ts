@@ -91,6 +91,12 @@ describe('the page: acting, confirming and staying current', () => {
     await page.unrouteAll()
   })
 
+  it('does not claim that a change was refused if its answer was lost', async () => {
+    await looking.page.route('**/page/revoke', (route) => route.abort(), { times: 1 })
+    await looking.confirm(button('Sign out all browsers'))
+    await sees('it may or may not have made this change')
+  })
+
   it('shows the level of the log and a setting that waits, and records no looking', async () => {
     const { page } = looking
     await page.getByLabel('Write from').selectOption('warn')
@@ -108,6 +114,9 @@ describe('the page: acting, confirming and staying current', () => {
     await page.getByLabel('Name of the program').fill('shop')
     await page.getByLabel('Rights, one on each line').fill('pin.read')
     await button('Issue the token').click()
+    await sees('The token is shown only once.')
+    await page.keyboard.press('Escape')
+    await page.evaluate('new Promise(requestAnimationFrame)')
     await sees('The token is shown only once.')
     const asked = page.waitForEvent('dialog')
     await page.evaluate('void setTimeout(() => location.reload())')
@@ -173,6 +182,15 @@ describe('the page: acting, confirming and staying current', () => {
     assert.deepEqual(await page.getByRole('alert').allInnerTexts(), [])
     two = await stage.run('two', { KAIROS_API_PORT: '0' })
     await page.getByText(/^Too few nodes/).waitFor({ state: 'hidden' })
+  })
+
+  it('says that a new cell waits for its admission, and not for its nodes', async () => {
+    const error = { code: 'E_NO_QUORUM', message: 'not yet', details: { kind: 'not-admitted' } }
+    await looking.page.route('**/api/v1/members', (route) => route.fulfill({ status: 503, json: { error } }))
+    await enter('Mesh')
+    await sees('This cell starts when the operators have admitted it.')
+    await looking.page.unrouteAll()
+    await looking.page.getByText('This cell starts').waitFor({ state: 'hidden' })
   })
 
   it('says when draining has ended, removes the node, and remembers its name', async () => {

@@ -8,6 +8,7 @@ import { Stage } from '../helpers/processes.ts'
 import { Looking, serve } from './browser.ts'
 
 const ROOMS = ['Coherence', 'Content', 'Palace', 'Programs', 'Data', 'Chain', 'Journal', 'Practice', 'Node', 'Mesh']
+const SVG = '<svg xmlns="http://www.w3.org/2000/svg"/>'
 
 let stage: Stage
 let looking: Looking
@@ -156,12 +157,16 @@ async function glyphs(): Promise<void> {
   await button('Save').click()
   await page.getByRole('alert').getByText('“Seconds in, held, out and at rest”').waitFor()
   await field('Seconds in').fill('4-7-8')
+  const fileOf = (name: string) => ({ name, mimeType: 'image/svg+xml', buffer: Buffer.from(`${SVG}<!-- ${name} -->`) })
+  await field('Pictures').setInputFiles([fileOf('a wave.svg'), fileOf('b.svg')])
   await save()
   await page.locator('.guidance strong').getByText('slowly').waitFor()
   await button('Change this glyph').click()
   await field('Guidance').fill('Breathe *gently*.')
+  await field('Keep b.svg').uncheck()
   await save()
   await page.locator('.guidance em').getByText('gently').waitFor()
   const { glyph } = JSON.parse(await did('glyph', 'show', 'Tide', '--json'))
-  assert.deepEqual([glyph.version, glyph.breath], [2, [4, 7, 8, 0]])
+  assert.deepEqual([glyph.version, glyph.breath, glyph.media.length], [2, [4, 7, 8, 0], 1])
+  assert.match(await did('cat', glyph.media[0].cid), /a wave/)
 }

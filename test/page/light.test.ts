@@ -77,6 +77,22 @@ describe('the page as a light node', function () {
     await page.getByRole('link', { name: 'Mesh', exact: true }).click()
   })
 
+  it('keeps its script when a new version of the page is installed', async () => {
+    const { page } = looking
+    await page.evaluate(`(async () => {
+      const [name] = (await caches.keys()).filter((one) => one.startsWith('page-'))
+      await (await caches.open('page-older')).put('page/light.js', await caches.match('page/light.js'))
+      await caches.delete(name)
+      await (await navigator.serviceWorker.ready).unregister()
+    })()`)
+    const address = page.url()
+    await page.goto('about:blank')
+    await page.goto(address)
+    await eventually('the older version is gone', () => page.evaluate(`caches.has('page-older').then((has) => !has)`))
+    assert.isTrue(await page.evaluate(`caches.match('page/light.js').then(Boolean)`))
+    await sees(/connected to 2 nodes/)
+  })
+
   it('goes on when the node that served the page has ended', async () => {
     await mesh.end('beta')
     await sees(/connected to 1 node\./)

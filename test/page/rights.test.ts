@@ -77,7 +77,11 @@ describe('what the page offers to whom', function () {
   })
 
   it('lets a validator vote and withdraw', async () => {
-    await visit('alpha', 'chain')
+    await visit('alpha', 'mesh')
+    await looking.page.getByRole('link', { name: 'See the motion' }).click()
+    await looking.page.getByRole('link', { name: 'Read the document' }).click()
+    await sees('Be kind.')
+    await looking.page.goBack()
     await button('Vote for it').waitFor()
     await looking.inspect('motion', ['phone'])
     await looking.confirm(button('Vote for it'))
@@ -106,5 +110,11 @@ describe('what the page offers to whom', function () {
     await button('till').click()
     await looking.confirm(button('Remove…'))
     await sees('till is no longer in the mesh.')
+  })
+
+  it('says that no vote counts while the chain has halted', async () => {
+    await enter('Chain')
+    await mesh.end('beta')
+    await sees('The chain has halted')
   })
 })

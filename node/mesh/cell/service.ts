@@ -478,6 +478,7 @@ export class NodeCell implements CellService {
     const reason = this.#problem?.message ?? 'this node is not a member of its cell yet'
     throw new CodedError('E_NO_QUORUM', reason, {
       hint: adviceOf(this.#problem ?? {}, '`kairos cell status` shows its progress'),
+      details: this.#problem?.details,
     })
   }
 }

@@ -26,11 +26,13 @@ const carried = new Set<Action>()
 
 /** The button of the click that is being handled. Safari does not focus it, and Enter in a form clicks it too. */
 let pressed: Element | null = null
+let isRepeat = false
 addEventListener(
   'click',
   ({ target, detail }) => {
+    isRepeat = detail > 1
     // Whoever goes on has seen a success. A failure stays until it is dismissed.
-    for (const action of carried) if (detail < 2 && !action.isBusy && !action.error) action.clear()
+    for (const action of carried) if (!isRepeat && !action.isBusy && !action.error) action.clear()
     pressed = (target as Element).closest('button')
     setTimeout(() => (pressed = null))
   },
@@ -43,6 +45,8 @@ export class Action {
   isBusy = false
   error: ApiError | undefined
   #done: string | undefined
+  /** Whether the frame shows it, because the place of its host is taken by another action. */
+  #isAside = false
   readonly #host: LitElement
 
   constructor(host: LitElement) {
@@ -85,12 +89,20 @@ export class Action {
   }
 
   /** Never rejects. Afterwards, all that the page shows is read again. @returns whether the work was done */
-  async run<T>(work: () => Promise<T>, { name, ask, done }: ActionOptions<T> = {}): Promise<boolean> {
+  async run<T>(work: () => Promise<T>, options: ActionOptions<T> = {}): Promise<boolean> {
+    const { name, ask, done } = options
     const button = pressed
+    // The buttons of a host share one action, and a slow one must not silence the others.
+    if (this.isBusy && button?.hasAttribute('aria-busy') === false && !isRepeat) {
+      const other = new Action(this.#host)
+      other.#isAside = true
+      return other.run(work, options)
+    }
     if (this.isBusy || (ask !== undefined && !(await confirmed(ask)))) return false
     this.name = name ?? ask?.verb ?? button?.textContent.trim() ?? ''
     this.isBusy = true
     this.clear()
+    if (this.#isAside) carried.add(this)
     button?.setAttribute('aria-busy', 'true')
     try {
       const answer = await work()

@@ -58,11 +58,14 @@ export async function post<R extends Route>(
   method: R['method'] = 'POST',
 ): Promise<DocumentOf<R>> {
   const headers = { 'content-type': 'application/json' }
+  const wasAway = events.lostSince !== undefined
   const response = await send(path, { method, headers, body: JSON.stringify(params) }).catch((error) => {
     if (!isAway(error)) throw error
     throw new ApiError(
       UNREACHABLE,
-      t('The node does not answer, and this change cannot be queued.'),
+      wasAway
+        ? t('The node does not answer, and this change cannot be queued.')
+        : t('The node does not answer any more, so it may or may not have made this change.'),
       t('Try again when the node is back'),
     )
   })
@@ -110,7 +113,7 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
     return await (mayBeStale && !isStale ? whileQuorate(answer) : answer)
   } catch (error) {
     if (isStale && (error as ApiError).details?.subject === 'stale') withoutStale.add(route)
-    else if (lacksQuorum(error) && mayBeStale && !isStale) void awaitQuorum(path)
+    else if (lacksQuorum(error) && mayBeStale && !isStale) void awaitQuorum(path, error as ApiError)
     else throw error
     return send(path, init)
   }
@@ -121,18 +124,26 @@ const withoutStale = new Set<string>()
 const QUORUM_AGAIN_MS = 2000
 
 const PATIENCE_MS = 700
-/** Slow reads share one question about the cell. */
-let askedCell: Promise<DocumentOf<typeof showCell>> | undefined
+let asked: Promise<boolean> | undefined
+
+/** Slow reads share one question about the cell. A node that cannot tell counts as having a quorum. */
+function areVotersAway(): Promise<boolean> {
+  return (asked ??= request('/api/v1/cell', {})
+    .then((response) => response.json())
+    .then(
+      (cell: DocumentOf<typeof showCell>) => cell.hasQuorum === false,
+      () => false,
+    )
+    .finally(() => (asked = undefined)))
+}
 
 /** The node waits seconds for a quorum before it refuses a read, but it can say at once that its voters are away. */
 function whileQuorate(answer: Promise<Response>): Promise<Response> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(async () => {
-      askedCell ??= request('/api/v1/cell', {}).then((response) => response.json())
-      const cell = await askedCell.catch(() => undefined)
-      askedCell = undefined
-      if (cell?.hasQuorum === false) reject(new ApiError('E_NO_QUORUM', ''))
-    }, PATIENCE_MS)
+    const timer = setTimeout(
+      async () => (await areVotersAway()) && reject(new ApiError('E_NO_QUORUM', '')),
+      PATIENCE_MS,
+    )
     void answer.then(resolve, reject).finally(() => clearTimeout(timer))
   })
 }
@@ -141,9 +152,10 @@ function lacksQuorum(error: unknown): boolean {
   return error instanceof ApiError && error.code === 'E_NO_QUORUM'
 }
 
-/** Repeats a read that needs a quorum until there is one. */
-async function awaitQuorum(path: string): Promise<void> {
+/** Waits until there is a quorum. The read alone cannot tell, because it may only have been slow. */
+async function awaitQuorum(path: string, { details }: ApiError): Promise<void> {
   if (events.noQuorumSince !== undefined) return
+  events.isUnadmitted = details?.kind === 'not-admitted'
   events.setNoQuorum(Date.now())
   const isLacking = () =>
     request(path, {}).then(
@@ -151,7 +163,7 @@ async function awaitQuorum(path: string): Promise<void> {
       (error) => lacksQuorum(error) || isAway(error),
     )
   do await new Promise((resolve) => setTimeout(resolve, QUORUM_AGAIN_MS))
-  while (await isLacking())
+  while ((await areVotersAway()) || (await isLacking()))
   events.setNoQuorum(undefined)
 }
 

@@ -41,7 +41,7 @@ class AwayNotice extends PageElement {
     const waiting = outbox.waiting.filter(({ error }) => error === undefined).map(({ name }) => name)
     return html`<div class="notice" role="status">
       ${since === undefined ? nothing : html`<p class="bad">${t('The node does not answer. This is its state as of {0}.', when(since))}</p>`}
-      ${since !== undefined || noQuorumSince === undefined ? nothing : html`<p class="watch">${t('Too few nodes of the cell have answered since {0} or earlier. This is what this node holds, and it may be out of date.', when(noQuorumSince))}</p>`}
+      ${since !== undefined || noQuorumSince === undefined ? nothing : html`<p class="watch">${events.isUnadmitted ? t('This cell starts when the operators have admitted it.') : t('Too few nodes of the cell have answered since {0} or earlier. This is what this node holds, and it may be out of date.', when(noQuorumSince))}</p>`}
       ${waiting.length === 0 ? nothing : html`<p>${t('Waiting to be sent:')} <bdi>${list(waiting)}</bdi>.</p>`}
       ${refused.map(
         (one) =>

@@ -33,7 +33,8 @@ export abstract class Dialog extends PageElement {
     await this.updateComplete
     this.querySelector('dialog')?.showModal()
     // The browser would choose the button Close, which the first typed space presses.
-    this.querySelector<HTMLElement>('.field > :read-write')?.focus()
+    const first = this.querySelector<HTMLElement>('input, select, textarea')
+    if (first?.matches('.field > *, :checked')) first.focus()
   }
 
   close(): void {

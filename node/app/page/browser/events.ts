@@ -46,6 +46,8 @@ class Events extends EventTarget {
   lostSince: number | undefined
   /** When this page found that the cell has no quorum; undefined while it has one. */
   noQuorumSince: number | undefined
+  /** Whether the cell has no quorum because it is new, and waits for the vote of the operators. */
+  isUnadmitted = false
   /** The time of the oldest data that is shown from an earlier visit. */
   #oldest: number | undefined
 

@@ -52,7 +52,12 @@ class KairosPage extends PageElement {
 
   /** The address has changed. It may be a new sign-in link, or lead away from something that exists only in this room. */
   async #follow(before: string): Promise<void> {
-    if (location.hash.startsWith(CODE)) return this.#open()
+    if (location.hash.startsWith(CODE)) {
+      // Signing in again stays in a room that has something to lose.
+      if (lossWithin(this.room))
+        history.replaceState(null, '', location.hash.split(/\/|%/)[0] + new URL(before).hash.slice(1))
+      return this.#open()
+    }
     const loss = here().path === this.#path ? undefined : lossWithin(this.room)
     if (loss !== undefined) {
       const wanted = location.href

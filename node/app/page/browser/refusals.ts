@@ -15,6 +15,7 @@ const NOT_OF_THE_PAGE = /(?<![\w-])--[a-z]|\/api\/v1|^parameters:/
 
 /** The node words its refusals for the command line and the API. This rewords one for somebody who sees the page. */
 export function inPageWords({ code, message, hint, details }: Refusal): { message: string; hint?: string | undefined } {
+  if (details?.kind === 'not-admitted') return { message: t('This cell starts when the operators have admitted it.') }
   if (code === 'E_NO_QUORUM')
     return {
       message: t('Too few nodes of the cell answer, so nothing was changed or read.'),

@@ -20,6 +20,7 @@ const worker = globalThis as unknown as Worker
 /** The path of the page: `/`, or a prefix behind a proxy. */
 const BASE = new URL('..', location.href).pathname
 const PATHS = FILES.map((file) => BASE + file)
+const LIGHT = `${BASE}page/light.js`
 const PAGES = BASE === '/' ? 'page-' : `${BASE} page-`
 /** A machine that is down does not even refuse connections. The timeout is waited for once, and not for each file. */
 const [TIMEOUT_MS, SILENT_MS] = [3000, 10_000]
@@ -44,6 +45,8 @@ async function install(): Promise<void> {
   await cache.addAll(
     PATHS.map((path) => new Request(path, { cache: 'no-cache', ...(path === BASE ? { headers } : {}) })),
   )
+  // A browser that is a node has loaded its script before this version was installed, and needs it without the node.
+  if (await caches.match(LIGHT, { ignoreVary: true })) await cache.add(new Request(LIGHT, { cache: 'no-cache' }))
   await worker.skipWaiting()
 }
 

@@ -1,5 +1,6 @@
 import { addressOf } from '../address.ts'
 import { ApiError } from '../api.ts'
+import { events } from '../events.ts'
 import { CHANNEL, tell, type LightMessage, type LightRequest, type LightState } from './messages.ts'
 import { serveWebRtc } from './webrtc-page.ts'
 import { t } from '../words.ts'
@@ -20,7 +21,14 @@ class Light extends EventTarget {
   constructor() {
     super()
     this.#channel.addEventListener('message', ({ data }: MessageEvent<LightMessage>) => this.#hear(data))
-    if (this.isPossible && localStorage.getItem(JOINED) !== null) this.#start()
+    const resume = () => this.isPossible && this.joinedAs !== null && this.#start()
+    events.addEventListener('change', resume)
+    resume()
+  }
+
+  /** The name of this browser as a node, also while that node does not run. */
+  get joinedAs(): string | null {
+    return localStorage.getItem(JOINED)
   }
 
   /** Whether the browser lets this page be a node. Its keys need a page that came over TLS or from this machine. */
@@ -46,7 +54,7 @@ class Light extends EventTarget {
     this.#worker.addEventListener('error', () => this.#fail())
   }
 
-  /** The serving node may be down while the worker loads. Loading is then retried at the next request. */
+  /** The serving node may be down while the worker loads. Loading is then retried when it is back, or at the next request. */
   #fail(): void {
     const error = new ApiError('E_INTERNAL', t('The light node could not be loaded.'), t('Reload the page'))
     this.#ready.promise.catch(() => undefined)
@@ -66,8 +74,8 @@ class Light extends EventTarget {
     if (message.type !== 'state') return
     this.state = message.state
     this.#ready.resolve()
-    if (message.state.name === null) localStorage.removeItem(JOINED)
-    else localStorage.setItem(JOINED, message.state.name)
+    if (message.state.name !== null) localStorage.setItem(JOINED, message.state.name)
+    else if (message.state.problem === null) localStorage.removeItem(JOINED)
     this.dispatchEvent(new Event('change'))
   }
 }

@@ -58,6 +58,8 @@ class LightPanel extends PageElement {
       return html`<p class="quiet">
         ${t('This browser can join as a node if the page is served over TLS or from this machine.')}
       </p>`
+    if (light.state === undefined && light.joinedAs !== null)
+      return html`<p><b>${light.joinedAs}</b> ${t('is a light node, which has not started yet.')}</p>`
     return html`<p>
         ${t('This browser can join as a light node. It then receives reports directly, and stays in the mesh when this node stops.')}
       </p>

@@ -8,6 +8,7 @@ import type {
 } from '../../../../../mesh/chain/routes.ts'
 import type { EpochRow, ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
 import type { DocumentOf } from '../../../../../base/http/route.ts'
+import type { showStatus } from '../../../../../ops/status/routes.ts'
 import { get, list, post } from '../../api.ts'
 import { clock, count, date, shortCid } from '../../format.ts'
 import { Action } from '../../action.ts'
@@ -51,16 +52,23 @@ export default class ChainRoom extends Room {
     restMs: 2000,
     everyMs: 30_000,
   })
+  readonly #problem = new Live(
+    this,
+    async (signal) => (await get<typeof showStatus>('/api/v1/status', {}, signal)).chain.problem,
+    { on: ['epoch', 'peer.connected', 'peer.disconnected'], restMs: 2000, everyMs: 5000 },
+  )
   readonly #self = readSelf(this)
   readonly #voting = new Action(this)
   readonly #checking = new Action(this)
 
   override render(): TemplateResult {
     const [epochs, validators, motions] = [this.#epochs.value, this.#validators.value, this.#motions.value?.motions]
+    const halt = this.#problem.value
     return html`<h1>${t('Chain')}</h1>
       <p class="quiet">
         ${t('The operators sign a shared record of the mesh, one epoch at a time. Anybody can verify it.')}
       </p>
+      ${halt && html`<p class="problem">${halt.code === 'E_MESH_NO_QUORUM' ? t('The chain has halted, so no vote is counted until it goes on.') : nothing} ${sentence(halt.message)}</p>`}
       <section>
         <h2>${t('Operators')}</h2>
         ${validators === undefined ? missing(this.#validators.error) : operatorsOf(validators)}
@@ -114,11 +122,13 @@ export default class ChainRoom extends Room {
   }
 
   #motion(motion: Motion): TemplateResult {
-    const { text, by, yes, no, state, holdsFrom, expires, deadline, awaited } = motion
+    const { text, change, by, yes, no, state, holdsFrom, expires, deadline, awaited } = motion
     const open = deadline === null ? t('Open until epoch {0}', expires) : t('Open until {0}', date(deadline))
     const end = state === 'carried' ? t('Passed, takes effect at epoch {0}', holdsFrom) : open
     return html`<div class="motion">
       <p><b>${sentence(text)}</b> <span class="quiet">${t('Proposed by {0}.', by)}</span></p>
+      ${change.type === 'resolution' && change.document !== null ? html`<p><a href=${hrefOf(placeAt(change.document))}>${t('Read the document')}</a></p>` : nothing}
+      ${change.type === 'operator-remove' && motion.isAwaitedHere && change.cell !== this.#self.value?.cell ? html`<p>${t('Before you agree, move what {0} hosts for you.', change.cell)}</p>` : nothing}
       <p>
         ${t('{0} for it, {1} against it. {2}.', percent(yes), percent(no), end)}
         ${awaited.length === 0 ? nothing : t('It waits for the vote of {0}.', awaited.join(', '))}

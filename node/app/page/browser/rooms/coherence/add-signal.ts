@@ -5,7 +5,6 @@ import { addressOf } from '../../address.ts'
 import { post } from '../../api.ts'
 import { choice, Dialog } from '../../dialog.ts'
 import { Action, type Field } from '../../action.ts'
-import { guard } from '../../leaving.ts'
 import { may, readSelf } from '../../rights.ts'
 import { sentence } from '../../room.ts'
 import '../../ticket.ts'
@@ -19,9 +18,8 @@ export default class AddSignalDialog extends Dialog {
   #isRhythm = false
   #isMqtt = false
 
-  constructor() {
-    super()
-    guard(this, () => Boolean(this.#added?.token))
+  override get mustStay(): boolean {
+    return this.#adding.isBusy || Boolean(this.#added?.token)
   }
 
   heading = (): string => t('Add a signal')
@@ -82,6 +80,10 @@ export default class AddSignalDialog extends Dialog {
   #done({ name, token, keepProblem }: DocumentOf<typeof addSignal>): TemplateResult {
     const url = `${location.origin}${addressOf('/api/v2/write')}?bucket=${name}`
     const command = `curl -H 'Authorization: Token ${token}' --data-binary 'sensor value=21.5' '${url}'`
+    const end = () => {
+      this.#added = undefined
+      this.close()
+    }
     return html`<p>${t('The signal {0} is added, and waits for its first readings.', name)}</p>
       ${keepProblem && html`<p class="watch">${t('The cell takes no readings yet, so they wait on this node.')} ${sentence(keepProblem)}</p>`}
       ${
@@ -90,7 +92,7 @@ export default class AddSignalDialog extends Dialog {
           : html`<p>${t('This command sends one reading. Its secret is shown only now.')}</p>
               <ticket-text .text=${command}></ticket-text>`
       }
-      <p><a href="#/coherence" @click=${this.close}>${t('See the signal')}</a></p>`
+      <p><a href="#/coherence" @click=${end}>${t('See the signal')}</a></p>`
   }
 
   #changed({ currentTarget }: Event): void {

@@ -14,6 +14,7 @@ const TITLE = /^.{1,60}?(?=[,;] | \(|$)|^.{1,60}?(?=: )/
 /** The node holds an alert for a minute after its cause, so that it sends few messages. The page need not wait. */
 export function isOver({ id, kind }: Alert, { status }: OverviewData, nodes: readonly MeshNode[]): boolean {
   if (kind === 'no-quorum') return status.cells.every(({ hasQuorum, leader }) => hasQuorum && leader !== null)
+  if (kind === 'motion') return !status.waiting?.some(({ about }) => id === `${about?.kind}/${about?.name}`)
   const isBack = ({ name, cell, isConnected }: MeshNode) =>
     isConnected && cell === status.cell && id === `${kind}/${name.toLowerCase()}`
   return kind === 'member-down' && nodes.some(isBack)

@@ -20,7 +20,8 @@ export interface Layout<T> {
 /** Lengths are in radii of a node. */
 const STEP = 3.1
 const MARGIN = 1.9
-const GAP = 0.7
+/** It has room for the name of an operator. */
+const GAP = 1.2
 /** The minimum size of the picture, so that a single node does not fill it. */
 const LEAST_SIZE = 12
 

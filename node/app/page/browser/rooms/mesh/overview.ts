@@ -7,7 +7,7 @@ import type { PeerRow } from '../../../../../mesh/network/schemas.ts'
 import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import type { StatusDocument } from '../../../../../ops/status/schemas.ts'
 import { describeWaiting, type Health } from '../../../../../ops/status/health.ts'
-import { count, date, list, plural } from '../../format.ts'
+import { count, date, list, plural, shortCid } from '../../format.ts'
 import { LANGUAGE } from '../../sync.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
 import { t } from '../../words.ts'
@@ -154,7 +154,11 @@ export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Ove
 
 /** The alerts stand above the overview, so what one of them says is not repeated. */
 function findingsOf({ status: { warnings, caveats = [] }, firing }: OverviewData, { problems }: Health): Note[] {
-  const untold = problems.filter(({ message }) => !firing.some(({ text }) => text.endsWith(message)))
+  const isTold = ({ message, about }: Health['problems'][number]) =>
+    firing.some(
+      ({ id, text }) => text.endsWith(message) || (about?.kind === 'signal' && id === `stalled/${about.name}`),
+    )
+  const untold = problems.filter((one) => !isTold(one))
   return [
     ...untold.map(({ check, ok, message, isRisk }): Note => ({
       tone: ok ? 'watch' : 'bad',
@@ -217,7 +221,7 @@ function absencesOf({ status, validators, isLarge }: OverviewData, nodes: readon
 /** A copy that is still being made is not reported. */
 function pinNotes({ lacking = [] }: OverviewData): Note[] {
   const failed = lacking.filter(({ copies }) => copies.some(({ status }) => /_error$|^unexpectedly/.test(status)))
-  const names = failed.slice(0, 3).map(({ cid, name }) => name || cid)
+  const names = failed.slice(0, 3).map(({ cid, name, fileName }) => name || fileName || shortCid(cid))
   if (failed.length > names.length) names.push(t('{0} more', count(failed.length - names.length)))
   return names.length === 0 ? [] : [{ tone: 'watch', text: t('Pins with too few copies: {0}', list(names)) }]
 }

@@ -13,7 +13,7 @@ import { present, showDialog } from '../../dialog.ts'
 import { count, milliseconds } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
-import { isExcluded, missing, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
+import { ended, isExcluded, missing, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
 import { figure, syncFigures } from '../../sync-figures.ts'
 import { followSync, LANGUAGE, toneOf } from '../../sync.ts'
 import '../../light/panel.ts'
@@ -258,7 +258,7 @@ function unlistedIn(overview: { peers: readonly unknown[]; total: number } | und
 function words({ title, tone, notes }: Overview): TemplateResult {
   return html`<h1 class=${tone}>${title}</h1>
     <ul>
-      ${notes.map(({ tone, text, isVote }) => html`<li class=${tone}>${withCommands(sentence(text))} ${isVote && voteLink()}</li>`)}
+      ${notes.map(({ tone, text, isVote }) => html`<li class=${tone}>${isVote ? html`${ended(text)} ${voteLink()}` : withCommands(sentence(text))}</li>`)}
     </ul>`
 }
 

@@ -11,7 +11,6 @@ import { get, post } from '../../api.ts'
 import { Dialog, present } from '../../dialog.ts'
 import { date } from '../../format.ts'
 import { Action, type Field } from '../../action.ts'
-import { guard } from '../../leaving.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
 import '../../ticket.ts'
@@ -78,9 +77,8 @@ class TokenDialog extends Dialog {
   })
   #issued: IssuedToken | undefined
 
-  constructor() {
-    super()
-    guard(this, () => this.#issued !== undefined)
+  override get mustStay(): boolean {
+    return this.#asking.isBusy || this.#issued !== undefined
   }
 
   heading = (): string => t('Create a token')
@@ -88,8 +86,13 @@ class TokenDialog extends Dialog {
   content(): TemplateResult {
     if (this.#issued === undefined) return this.#form()
     const { token, expires } = this.#issued
+    const end = () => {
+      this.#issued = undefined
+      this.close()
+    }
     return html`<ticket-text .text=${token}></ticket-text>
-      <p class="quiet">${t('The token is shown only once. It is valid until {0}.', date(expires))}</p>`
+      <p class="quiet">${t('The token is shown only once. It is valid until {0}.', date(expires))}</p>
+      <button @click=${end}>${t('Close')}</button>`
   }
 
   #form(): TemplateResult {

@@ -3,7 +3,7 @@ import { breathText, parseBreath } from '../../../../../records/glyphs/breath.ts
 import type { addGlyph, GlyphDocument } from '../../../../../records/glyphs/routes.ts'
 import type { GlyphDraft } from '../../../../../records/glyphs/schema.ts'
 import type { Field } from '../../action.ts'
-import { ApiError, post } from '../../api.ts'
+import { ApiError, post, queryOf, rowsIn, send } from '../../api.ts'
 import { FormDialog } from '../../form-dialog.ts'
 import { t } from '../../words.ts'
 
@@ -21,7 +21,7 @@ export class GlyphDialog extends FormDialog {
   heading = (): string => (this.#before === undefined ? t('Write a glyph') : t('Change {0}', this.#before.glyph.name))
 
   protected fields(): TemplateResult {
-    const { name, symbol, harmony, breath, frequency, guidance = '' } = this.#before?.glyph ?? {}
+    const { name, symbol, harmony, breath, frequency, guidance = '', media = [] } = this.#before?.glyph ?? {}
     const text = (key: string, label: string, value = '', example = '') =>
       html`<label class="field">
         ${label} <input name=${key} .value=${value} placeholder=${example || nothing} ?required=${key === 'name'} />
@@ -37,6 +37,13 @@ export class GlyphDialog extends FormDialog {
       <label class="field">
         ${t('Guidance, in Markdown')} <textarea name="guidance" rows="8" .value=${guidance} required></textarea>
       </label>
+      <label class="field">${t('Pictures and other files')} <input name="media" type="file" multiple /></label>
+      ${media.map(
+        (file, at) =>
+          html`<label class="choice"
+            ><input type="checkbox" name="keep${at}" checked /> ${t('Keep {0}', file.name)}</label
+          >`,
+      )}
       <p class="quiet">${t('This node signs the glyph, and every member of the mesh can read it.')}</p>`
   }
 
@@ -45,7 +52,7 @@ export class GlyphDialog extends FormDialog {
     const breath = parseBreath(given('breath') ?? '')
     if (breath === undefined && given('breath') !== undefined)
       throw new ApiError('E_INVALID_INPUT', t('A breath has two to four numbers, such as 5-5 or 4-7-8.'))
-    // The fields that the form lacks stay as they are, such as pictures.
+    // The fields that the form lacks stay as they are, such as languages.
     const {
       version: _,
       previous: _previous,
@@ -55,9 +62,29 @@ export class GlyphDialog extends FormDialog {
     } = this.#before?.glyph ?? {}
     const texts = ['name', 'symbol', 'harmony', 'guidance'].map((name) => [name, given(name)])
     const frequency = given('frequency') && Number(given('frequency'))
-    const glyph = { ...kept, ...Object.fromEntries(texts), breath, frequency } as GlyphDraft
+    const glyph = {
+      ...kept,
+      ...Object.fromEntries(texts),
+      breath,
+      frequency,
+      media: await this.#media(field),
+    } as GlyphDraft
     const replaces = this.#before && { replaces: this.#before.cid }
     this.#saved((await post<typeof addGlyph>('/api/v1/glyphs/add', { glyph, ...replaces })).cid)
+  }
+
+  /** A chosen file replaces the one of the same name. The glyph's pin keeps the files, so they get no pins of their own. */
+  async #media(field: Field): Promise<GlyphDraft['media']> {
+    const chosen = [...this.querySelector<HTMLInputElement>('[name=media]')!.files!]
+    const isReplaced = (name: string) => chosen.some((file) => file.name.toLowerCase() === name.toLowerCase())
+    const media = this.#before?.glyph.media?.filter(({ name }, at) => field(`keep${at}`) && !isReplaced(name)) ?? []
+    for (const file of chosen) {
+      const init = { method: 'POST', headers: { 'content-type': 'application/octet-stream' }, body: file }
+      const answer = await send(`/api/v1/add${queryOf({ name: file.name, pin: false })}`, init)
+      const { cid } = rowsIn<{ cid?: string }>(await answer.text()).findLast((row) => row.cid)!
+      media.push({ name: file.name, cid: cid! })
+    }
+    return media.length === 0 ? undefined : media
   }
 }
 
