@@ -34,7 +34,7 @@ export function sightLine({ text, command }: Sight, program: string): string {
 
 /** One row a node, then T_global. All values of T come from one answer, so that they cannot contradict each other. */
 export function table({ running, sync }: Seen): string {
-  return [HEAD, ...running.map((one) => nodeRow(one, sync)), ...globalLines(sync)].join('\n')
+  return [HEAD, ...running.map((one) => nodeRow(one, sync)), ...globalLines(sync), ...slipLines(sync)].join('\n')
 }
 
 function nodeRow(running: RunningNode, sync: SyncOverview | undefined): string {
@@ -51,9 +51,26 @@ function nodeRow(running: RunningNode, sync: SyncOverview | undefined): string {
 
 function globalLines(sync: SyncOverview | undefined): string[] {
   if (sync === undefined) return ['T_global is unknown, because no node answers.']
+  if (sync.signed === null) return [`T_global is ${describeGlobal(sync)}`]
+  const { tGlobal, isLocked, weightInStep, count } = sync.signed
+  // The count of operators would not fit the weight while only some sites of alpha are in step.
+  const isWhole = count !== null && Math.abs(count.inStep / count.of - weightInStep) < 0.01
   // The agreed frequency would make the line too long.
-  const signed = sync.signed && { ...sync.signed, frequencyHz: null }
-  return [`T_global ${formatT(signed?.tGlobal)} ${describeGlobal({ ...sync, signed })}`]
+  const signed = { ...sync.signed, frequencyHz: null, count: isWhole ? count : null }
+  const line = `T_global ${formatT(tGlobal)} ${describeGlobal({ ...sync, signed })}`
+  if (isLocked && countSlipped(sync) === 0) return [line]
+  const inStep = sync.nodes.filter(({ state }) => state === 'in-step').length
+  return [line, `  That epoch is some seconds old. Sites in step now: ${inStep} of 7.`]
+}
+
+/** Counts the sites that replay at the right pace, and yet are not in step. */
+function countSlipped({ nodes }: SyncOverview): number {
+  return nodes.filter(({ name, state }) => name !== nameOf('fast') && /^(out-of-step|silent)$/.test(state)).length
+}
+
+function slipLines(sync: SyncOverview | undefined): string[] {
+  if (sync === undefined || countSlipped(sync) === 0) return []
+  return [`Only ${nameOf('fast')} slips on purpose. Others do so while this machine is too busy.`]
 }
 
 /** Says what changed since the last look: for logs and terminals that cannot be redrawn. */
@@ -64,8 +81,9 @@ export class Changes {
     const { sync } = mesh
     for (const row of sync?.nodes ?? [])
       if (this.#changed(`node ${row.name}`, row.state)) yield `${row.name} is ${describeRow(row)}`
-    const { isLocked, count } = sync?.signed ?? {}
-    if (sync !== undefined && this.#changed('mesh', `${isLocked} ${count?.inStep}`)) yield* globalLines(sync)
+    for (const line of slipLines(sync)) if (this.#changed('slip', line)) yield line
+    const { isLocked, weightInStep } = sync?.signed ?? {}
+    if (sync !== undefined && this.#changed('mesh', `${isLocked} ${weightInStep?.toFixed(2)}`)) yield* globalLines(sync)
     for (const { name, leader } of cellsOf(mesh.running)) {
       const isKnown = this.#last.has(`cell ${name}`)
       if (leader !== null && this.#changed(`cell ${name}`, leader) && isKnown) yield `cell ${name} is led by ${leader}`

@@ -41,6 +41,8 @@ export async function watch(
   let alertNews: string | undefined
   while (!end.aborted) {
     await mesh.refresh()
+    // Nodes that Ctrl-C has stopped meanwhile are no news.
+    if (stop.aborted) return
     const news = [...changes.since(mesh)]
     if (mesh.alertNews !== alertNews) news.push((alertNews = mesh.alertNews!))
     if (screen === undefined) for (const line of news) process.stdout.write(`${line}\n`)

@@ -188,6 +188,15 @@ describe('local mesh, without processes', () => {
     expect(rowOf({}, 'T_global')).to.match(/^T_global 0\.75 locked.* 3 of 4 operators in step/)
   })
 
+  it('explains an epoch that does not fit the rows above it', () => {
+    expect(table(mesh({}))).not.to.match(/seconds old|busy/)
+    expect(table(mesh({ inStep: 0 }))).to.match(/0 of 4 operators.*\n.*some seconds old.* now: 6 of 7/)
+    const busy = mesh({ inStep: 2 })
+    Object.assign(busy.sync!.signed!, { weightInStep: 0.63 })
+    Object.assign(busy.sync!.nodes[0]!, { state: 'out-of-step' })
+    expect(table(busy)).to.match(/not locked, with 63 % of the weight in step;[^]*Only delta-1 slips on purpose/)
+  })
+
   it('fits the table, the ways in and all six sights on a terminal of 80 by 24', () => {
     const sight = { text: 'Epoch 1234 names the dissenter delta-1.', command: 'pin status weather.csv' }
     const memory = { text: 'A memory snapshot keeps that moment.', command: `memory ${'b'.repeat(59)}` }
