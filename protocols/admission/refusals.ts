@@ -10,6 +10,8 @@ export interface Refusal {
 }
 
 const NEW_TICKET = 'ask a member of the mesh for a new ticket (`kairos invite`) and `kairos join` with it'
+/** The refused command may be `up` or `join`. */
+const OTHER_TICKET = 'ask a member of the mesh for a new ticket (`kairos invite`), and repeat the command with it'
 const THEIR_TICKET = 'if the peer belongs here, give it a new ticket (`kairos invite`)'
 const ATTACK = 'nothing to do, unless the peer is one of yours: then its files are damaged or forged'
 const UPDATE = 'run the same release of Kairos on both nodes'
@@ -73,11 +75,11 @@ export const REFUSALS = {
     'make a new identity with `kairos init`; only ed25519 keys are admitted',
     'nothing to do: such keys are never admitted',
   ),
-  E_TICKET_USED: refusal('the ticket has been used up', NEW_TICKET, THEIR_TICKET),
-  E_TICKET_EXPIRED: refusal('the ticket has expired', NEW_TICKET, THEIR_TICKET),
+  E_TICKET_USED: refusal('the ticket has been used up', OTHER_TICKET, THEIR_TICKET),
+  E_TICKET_EXPIRED: refusal('the ticket has expired', OTHER_TICKET, THEIR_TICKET),
   E_TICKET_VOID: refusal(
     'the ticket is void, because its cell has withdrawn it, or was recovered or restored after it was made',
-    NEW_TICKET,
+    OTHER_TICKET,
     THEIR_TICKET,
   ),
   E_TICKET_MESH: refusal(
@@ -117,12 +119,12 @@ export const REFUSALS = {
   ),
   E_NAME_TAKEN: refusal(
     'another node of the mesh has this name',
-    'choose another one: `kairos join TICKET --name NAME`; the ticket is not used up',
+    'repeat the command with --name NAME; the ticket is not used up',
     'nothing to do: the peer can join under another name',
   ),
   E_TPM_REQUIRED: refusal(
     'the ticket admits only a machine with a TPM',
-    'add --tpm to `kairos join`; the ticket is not used up',
+    'repeat the command with --tpm; the ticket is not used up',
     'nothing to do: the peer can join from a machine with a TPM',
   ),
   E_TPM_UNTRUSTED: refusal(

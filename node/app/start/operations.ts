@@ -7,6 +7,7 @@ import type { Operations, Parts } from '../../base/host/node-context.ts'
 import { version } from '../../base/host/version.ts'
 import { peerIdNamed } from '../../mesh/membership/named-peer.ts'
 import { invite } from '../../mesh/membership/invite.ts'
+import { withoutDeparted } from '../../mesh/membership/index.ts'
 import { connectTo, peersOf, ping } from '../../mesh/network/operations.ts'
 import { pinningContent } from '../../files/pins/add/add-pinned.ts'
 import { NO_PINS } from '../../files/pins/unavailable.ts'
@@ -119,7 +120,7 @@ export function createOperations(
         (await Promise.all(features.flatMap(({ checks, waiting }) => [checks?.() ?? [], waiting?.() ?? []]))).flat(),
         loadDiagnosis,
       ),
-    peers: () => peersOf(parts),
+    peers: async () => withoutDeparted(parts, await peersOf(parts)),
     ping: (peer, count, signal) => ping(network, meant(peer), { count, signal }),
     connect: (address, signal) => connectTo(parts, meant(address), signal),
     query(what, given, signal, params = {}, filter = {}) {

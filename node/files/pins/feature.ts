@@ -10,6 +10,7 @@ export const pins = defineFeature({
   otherNames: {
     status: 'pin status CID',
     recover: 'pin recover',
+    unpin: 'pin rm CID',
     pinset: 'pin ls',
     allocations: 'pin ls',
   },

@@ -9,9 +9,10 @@ import type {
   PinSummary,
   RepairPlanDocument,
 } from './schemas.ts'
+import { allNamesOf } from './marks/pin-names.ts'
 import { percent } from '../../base/cli/progress.ts'
 import { LEAST_OF_ID, narrowTable } from '../../base/cli/narrow.ts'
-import { folded, humanDuration, humanSize, list, printable } from '../../base/cli/text.ts'
+import { folded, humanDuration, humanSize, list, printable, someOf } from '../../base/cli/text.ts'
 import { totalOf, totalText } from './copies/total-text.ts'
 import type { HostedCopy } from './hosted-copies.ts'
 
@@ -37,7 +38,7 @@ export function pinsText(pins: PinDocument[], header = true, width?: number): st
 function listColumns(pin: PinDocument): string[] {
   return [
     pin.cid,
-    shownNameOf(pin) || '-',
+    someOf(allNamesOf(pin)) || '-',
     pin.mode,
     pin.total ? `${pin.total.held} of ${pin.total.planned}` : wantedText(pin),
     holdersText(pin),

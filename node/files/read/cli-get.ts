@@ -1,3 +1,4 @@
+import { contentPath } from '../../../protocols/shared/content-path.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
@@ -21,7 +22,7 @@ export const register: Register = (program, io) => {
     .action(async (text: string, { output, car }: { output?: string; car?: true }) => {
       const client = createClient(io)
       const path = await contentToRead(client, io, text)
-      const target = output ?? nameOf(path, car)
+      const target = output ?? nameOf(contentPath(text) ?? text.trimStart(), car)
       const progress = createProgress(io, 'received')
       const archive = () => progress.count(client.bytes(getContent, { path, car }))
       if (car !== undefined) await writeOutput(io, target, archive())

@@ -10,7 +10,15 @@ export type { Membership } from './membership.ts'
 export { peerIdNamed } from './named-peer.ts'
 export { isFellow, isOfCell, readsAllContent } from './of-cell.ts'
 export type { OwnRoster } from './roster/own-roster.ts'
-export { fullNodesOf, hasLeftMesh, knownCells, pickOtherFullNode, requireOtherCell, type PeerNode } from './peers.ts'
+export {
+  fullNodesOf,
+  hasLeftMesh,
+  knownCells,
+  pickOtherFullNode,
+  requireOtherCell,
+  withoutDeparted,
+  type PeerNode,
+} from './peers.ts'
 export { askCell, askLast, unreachable, type AskRules } from './ask-cell.ts'
 export { renameMember } from './routes.ts'
 export { isStranded } from './roster/departures.ts'

@@ -30,6 +30,18 @@ export function hasLeftMesh({ chain }: Pick<NodeContext, 'chain'>, cell: string)
   )
 }
 
+/** Leaves out the absent peers that have left their cell, or whose cell has left the mesh. Nobody should miss them. */
+export function withoutDeparted<Row extends { peerId: string; cell: string | null; connected: boolean }>(
+  node: Pick<NodeContext, 'chain' | 'membership'>,
+  peers: readonly Row[],
+): Row[] {
+  const { self, verifier } = node.membership
+  return peers.filter(({ peerId, cell, connected }) => {
+    if (connected || cell === null) return true
+    return !verifier.isKnownAsLeft(peerId, cell) && (cell === self.cell || !hasLeftMesh(node, cell))
+  })
+}
+
 /** Picks a full node of a cell at random, other than this node. */
 export function pickOtherFullNode(node: PeerNode, cell: string): string | undefined {
   return shuffled(fullNodesOf(node, cell).map(String)).find((peerId) => peerId !== node.membership.self.peerId)

@@ -22,7 +22,7 @@ export const admin = defineFeature({
   },
   otherNames: {
     daemon: 'run',
-    start: 'run',
+    start: 'up',
     down: 'stop',
     shutdown: 'stop',
     'key list': 'key show',

@@ -28,8 +28,8 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
     )
   else
     yield (
-      'This node is the only voter of its cell, and open tickets are void. Members that still run form a second ' +
-      'cell until `kairos recover` there joins this one. In a mesh with other operators, those must accept the new ' +
+      'This node is the only voter of its cell, and open tickets are void. Other full nodes that still run form a ' +
+      'second cell until `kairos recover` there joins this one. In a mesh with other operators, those must accept the new ' +
       'generation by a motion. All tokens are ' +
       'void too, and the agents that they started are suspended until `kairos agent update` resumes them. ' +
       'The functions that they deployed are suspended until you deploy them again. Open tallies are lost.'

@@ -26,5 +26,7 @@ describe('a founder that leaves as soon as a second node has joined', function (
     await stage.did('new', ['epoch', 'export', 'latest', '-o', stage.path('epoch')])
     expect(await stage.did('nobody', ['epoch', 'verify', stage.path('epoch'), '--genesis', meshId])).to.include('epoch')
     await eventually('it is ready', async () => (await stage.kairos('new', ['status'])).code === 0)
+    for (const verb of [['status'], ['peers'], ['query', 'status', '--all']])
+      await eventually(`${verb[0]} misses nobody`, async () => !/^(\S+ +)?old /m.test(await stage.did('new', verb)))
   })
 })

@@ -30,6 +30,8 @@ import { checkEventTypes, type EventType, type KairosEvent } from './events.ts'
 import type * as types from './types.ts'
 
 const READY_POLL_MS = 100
+/** A time in 1973. */
+const LEAST_UNIX_MS = 1e11
 const SILENT_WAIT_MS = 15_000
 
 /** What this class needs of `startNode`. */
@@ -139,8 +141,16 @@ export class KairosNode implements AsyncDisposable {
     })
     return {
       name,
-      push: async (values, times) =>
-        client.ask(pushReadings, { name, values: listOf(values), times: times === undefined ? times : listOf(times) }),
+      async push(values, given) {
+        const times = given === undefined ? given : listOf(given instanceof Date ? given.getTime() : given)
+        const taken = await client.ask(pushReadings, { name, values: listOf(values), times })
+        // A program that ignores the counts would otherwise wait for a lock for ever.
+        if (taken.accepted === 0 && times?.some((time) => time < LEAST_UNIX_MS))
+          throw new CodedError('E_INVALID_INPUT', `the time ${times[0]} is not in Unix milliseconds`, {
+            hint: 'give the time as `Date.now()` does, and not in seconds or since the start of the program',
+          })
+        return taken
+      },
       remove: async () => void (await client.ask(removeSignal, { name })),
     }
   }

@@ -45,7 +45,7 @@ export interface Feed {
    */
   push(
     values: number | Iterable<number>,
-    times?: number | Iterable<number>,
+    times?: number | Date | Iterable<number>,
   ): Promise<Pick<z.output<typeof pushReadings.answers.document>, 'accepted' | 'dropped'>>
   /** Removes the signal. Until then the node is a site, also after a restart, and counts as silent without readings. */
   remove(): Promise<void>

@@ -1,9 +1,13 @@
 import { Option } from 'commander'
+import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { leaveAsOperator, leaveCell } from '../routes.ts'
 import { awaitStop } from '../../../base/cli/await-stop.ts'
-import { createClient } from '../../../base/cli/client.ts'
+import { createClient, type Client } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
 import type { Io } from '../../../base/cli/io.ts'
+import { askRole } from '../../../base/cli/own-view.ts'
+import { showId } from '../../../base/http/identity-routes.ts'
 import { examples, limitArgument, type Register } from '../../../base/cli/program.ts'
 import { createStatusLine } from '../../../base/cli/progress.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
@@ -20,7 +24,7 @@ interface Flags {
 }
 
 export const register: Register = (program, io) => {
-  const command = spelled(program.command('leave'), { drainTimeoutMs: '--drain-timeout' })
+  const verb = spelled(program.command('leave'), { drainTimeoutMs: '--drain-timeout' })
     .description('leave the cell: move this node’s pins to other members, give up its vote, and stop it')
     .option('-y, --yes', 'do not ask')
     .option(
@@ -35,7 +39,7 @@ export const register: Register = (program, io) => {
       ).conflicts(['drain', 'drainTimeout']),
     )
     .action((flags: Flags) => (flags.operator ? leaveMesh : leave)(io, flags))
-  examples(command, 'kairos leave --yes', 'kairos leave --yes --no-drain', 'kairos leave --operator')
+  examples(verb, 'kairos leave --yes', 'kairos leave --yes --no-drain', 'kairos leave --operator')
 }
 
 async function leaveMesh(io: Io, { yes }: Flags): Promise<void> {
@@ -66,8 +70,9 @@ async function leaveMesh(io: Io, { yes }: Flags): Promise<void> {
 }
 
 async function leave(io: Io, { yes, drain, drainTimeout }: Flags): Promise<void> {
-  if (yes === undefined) await confirm(io, 'This node gives up its vote in the cell and stops.')
   const client = createClient(io)
+  await requireFullNode(client)
+  if (yes === undefined) await confirm(io, 'This node gives up its vote in the cell and stops.')
   const drainTimeoutMs = drainTimeout === undefined ? undefined : Math.ceil(drainTimeout * 1000)
   const line = createStatusLine(io)
   let document: { left: string; keepsJournals?: boolean } | undefined
@@ -91,6 +96,16 @@ async function leave(io: Io, { yes, drain, drainTimeout }: Flags): Promise<void>
   if (document?.keepsJournals && !io.flags.json) io.stderr.write(JOURNALS_STAY)
   await awaitStop(io, client)
   await io.document(document, () => printable(`left cell ${document?.left}, stopped`))
+}
+
+/** The usual refusal says to run the command on a full node, which would then leave in place of this one. */
+async function requireFullNode(client: Client): Promise<void> {
+  const role = await askRole(client)
+  if (role === undefined || role === 'full') return
+  const { name } = await client.ask(showId)
+  throw new CodedError('E_NOT_IN_ROLE', `only a full node can leave by itself, and this is a ${role} node`, {
+    hint: suggest`run ${command('member rm', [name], { on: 'fellow' })} on a full node of the cell, and then ${command('stop')} here`,
+  })
 }
 
 function copies(count: number): string {

@@ -110,7 +110,7 @@ export class Site {
     const kept = this.signals.get(name)
     if (kept?.isRecording === true) return kept
     throw new CodedError('E_NOT_KEPT', `this node does not keep the readings of a signal ${name}`, {
-      hint: `add it first, for example with \`kairos signal add ${name} --push --level --keep 365d\``,
+      hint: `add it first, for example with \`kairos signal add ${name} --push --level --keep 365d\`, or give --keep to \`kairos signal set ${name}\` if it exists`,
     })
   }
 
