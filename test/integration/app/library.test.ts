@@ -212,12 +212,12 @@ describe('the library of a node', () => {
 
   it('says in its log what it waits for, if only people can make it ready', async () => {
     const owner = keep(await foundMesh(optionsOf('owner')))
-    const second = keep(await joinMesh(owner, { ...optionsOf('second'), invite: { operator: 'second' } }))
+    const second = keep(await joinMesh(owner, { ...optionsOf('voter'), invite: { operator: 'voter' } }))
     let written = ''
     const log = createLog({ level: 'error', format: 'text', write: (line) => void (written += line) })
     const third = keep(await joinMesh(owner, { ...optionsOf('third'), invite: { operator: 'third' }, log }))
     const ready = third.ready().catch(() => undefined)
-    await until(() => /ready\(\) keeps waiting: third waits for the vote of second/.test(written))
+    await until(() => /ready\(\) keeps waiting: third waits for the vote of voter/.test(written))
     await Promise.all([ready, third.stop(), second.stop(), owner.stop()])
   })
 
