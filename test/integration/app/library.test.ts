@@ -82,22 +82,18 @@ describe('the library of a node', () => {
   })
 
   it('removes one name of the same bytes, and keeps them pinned under the others', async () => {
-    const cid = await north.add('Twice.', {
-      name: 'first',
-      replicationMin: 1,
-      replicationMax: 1,
-      expiresInSeconds: 3600,
-    })
+    const cid = await north.add('Twice.', { name: 'first' })
     const { pins } = await north.routes()
     await north.add('Twice.', { name: 'second' })
     await north.add('Twice.', { name: 'third' })
-    const { replicationMin, replicationMax, expires } = await pins.get({ path: cid })
+    const terms = { replicationMin: 1, replicationMax: 1, expiresInSeconds: 3600 }
+    const { expires } = await pins.add({ path: cid, ...terms })
     const kairos = (...args: string[]) => kairosHere(['--path', stage.path('north'), ...args])
     expect((await kairos('pin', 'ls')).stdout).to.match(/third, (first, second|second, first)/)
     const { stdout } = await kairos('pin', 'rm', 'third')
     expect(stdout).to.include('removed the name third; the same content stays pinned as')
     await north.unpin('first')
-    expect(await pins.get({ path: cid })).to.include({ replicationMin, replicationMax, expires })
+    expect(await pins.get({ path: cid })).to.include({ replicationMin: 1, replicationMax: 1, expires })
     expect(textOf(await north.cat('second'))).to.equal('Twice.')
     expect(await catchCode(async () => north.cat('third'))).to.equal('E_CID_INVALID')
     const before = process.cwd()
