@@ -106,7 +106,7 @@ describe('kairos query in a mesh of four nodes', () => {
     for (const line of ['doctor --peer one', 'doctor --peer one --where verdict!=ok']) {
       const [{ data }] = await rows('lamp', line)
       expect(data).to.have.keys('verdict', 'check', 'ok', 'message')
-      expect(data.message).to.include('own cell')
+      expect(data.message).to.include('same cell')
     }
     for (const line of [`block ${MISSING[0]} --peer one`, 'pins --peer one --where name=x'])
       expect((await rows('lamp', line))[0].error.code).to.equal('E_FORBIDDEN')
@@ -119,7 +119,7 @@ describe('kairos query in a mesh of four nodes', () => {
     expect(await names('one', `host --role full --token ${token}`)).to.eql(['one', 'web-1'])
     const findings = await rows('one', `doctor --role full --where verdict!=ok --token ${token}`)
     expect(findings).not.to.be.empty
-    for (const { data } of findings) expect(data.message).to.include('own cell')
+    for (const { data } of findings) expect(data.message).to.include('same cell')
     expect(await rows('one', `doctor --all --where remedy!=- --token ${token}`)).to.eql([])
     for (const [line, reason] of [
       [`host --token ${other}`, 'status.read'],
