@@ -9,7 +9,7 @@ interface Refusal {
 }
 
 /** A command between backticks is kept whole. Outside of one, a flag is taken for the field of the same name. */
-const FLAG = /`kairos [^`]*`|`?(?<![\w-])--([a-z][a-z-]*)`?/g
+const FLAG = /`[a-z][^`]*`|`?(?<![\w-])--([a-z][a-z-]*)`?/g
 const CLAUSE_END = /(?<=[.;]) (?=(?:[^`]*`[^`]*`)*[^`]*$)/
 const NOT_OF_THE_PAGE = /(?<![\w-])--[a-z]|\/api\/v1|^parameters:/
 
@@ -42,7 +42,7 @@ export function inPageWords({ code, message, hint, details }: Refusal): { messag
 /** Leaves out the clauses about flags and routes for which the page has no field. */
 function adviceOf(hint = ''): string | undefined {
   const clauses = hint.replace(FLAG, (all, flag?: string) => (flag && labelOf(flag)) || all).split(CLAUSE_END)
-  const kept = clauses.filter((clause) => !NOT_OF_THE_PAGE.test(clause.replace(/`kairos [^`]*`/g, '')))
+  const kept = clauses.filter((clause) => !NOT_OF_THE_PAGE.test(clause.replace(/`[a-z][^`]*`/g, '')))
   return kept.join(' ').replace(/;$/, '') || undefined
 }
 
