@@ -48,6 +48,10 @@ describe('files on the pages of a cell with a light node', function () {
   it('let a light node change its own pins, and offer nothing for the others', async () => {
     const { page } = looking
     await visit('laptop')
+    await link('Mesh').click()
+    await button('Add a folder').waitFor()
+    assert.equal(await button('Invite a machine').count(), 0)
+    await link('Content').click()
     await page.getByLabel('Add files').setInputFiles([stage.path('a.txt'), stage.path('b.txt')])
     await link('b.txt').click()
     await looking.confirm(button('Unpin…'))

@@ -1,29 +1,22 @@
 import type { LitElement } from 'lit'
 
-/** Says in a sentence what exists only in this page now. `true` is enough where only the browser will ask. */
-type Loss = () => string | boolean | undefined
+/** Whether something exists only in this page now. */
+type Guard = () => boolean
 
-const guards = new Map<Loss, Element | undefined>()
+const guards = new Set<Guard>()
 
-/** Makes the browser ask before the page is closed or reloaded, while `loss` names something. */
-export function guardPage(loss: Loss): void {
-  guards.set(loss, undefined)
+/** Makes the browser ask before the page is closed or reloaded, while there is something to lose. */
+export function guardPage(wouldLose: Guard): void {
+  guards.add(wouldLose)
 }
 
-/** The same for what an element holds. If it is part of a room, leaving the room asks too. */
-export function guard(host: LitElement, loss: Loss): void {
-  host.addController({ hostConnected: () => guards.set(loss, host), hostDisconnected: () => guards.delete(loss) })
-}
-
-/** What would be lost with this element. */
-export function lossWithin(room: Element | undefined): string | undefined {
-  return [...guards]
-    .map(([loss, host]) => host !== undefined && room?.contains(host) && loss())
-    .find((loss) => typeof loss === 'string')
+/** The same for what an element holds. */
+export function guard(host: LitElement, wouldLose: Guard): void {
+  host.addController({ hostConnected: () => guards.add(wouldLose), hostDisconnected: () => guards.delete(wouldLose) })
 }
 
 addEventListener('beforeunload', (event) => {
-  if (![...guards.keys()].some((loss) => loss())) return
+  if (![...guards].some((wouldLose) => wouldLose())) return
   event.preventDefault()
   // Chrome before 119 asks only if this is set.
   event.returnValue = true

@@ -4,10 +4,8 @@ import type { endSessions, PageSession, showSession, signIn } from '../routes.ts
 import { Action } from './action.ts'
 import './away.ts'
 import { ApiError, get, isAway, post, refusalOf, send } from './api.ts'
-import { confirmed } from './confirm.ts'
 import { events } from './events.ts'
 import { forgetAll, keep, recall, startKeeping } from './kept.ts'
-import { lossWithin } from './leaving.ts'
 import './light/link.ts'
 import { problem, type Room } from './room.ts'
 import { loadRoom, ROOMS, SEARCH } from './rooms.ts'
@@ -41,31 +39,13 @@ class KairosPage extends PageElement {
 
   override connectedCallback(): void {
     super.connectedCallback()
-    window.addEventListener('hashchange', ({ oldURL }) => void this.#follow(oldURL))
+    window.addEventListener('hashchange', () => void (location.hash.startsWith(CODE) ? this.#open() : this.#enter()))
     // The node is gone, or has signed this browser out.
     events.addEventListener('change', () => events.lostSince !== undefined && void this.#open())
     // The room loads while the session is being requested.
     loadRoom(here()).catch(() => undefined)
     void this.#open()
     setInterval(() => this.session !== undefined && void renewSession(), RENEW_MS)
-  }
-
-  /** The address has changed. It may be a new sign-in link, or lead away from something that exists only in this room. */
-  async #follow(before: string): Promise<void> {
-    if (location.hash.startsWith(CODE)) {
-      // Signing in again stays in a room that has something to lose.
-      if (lossWithin(this.room))
-        history.replaceState(null, '', location.hash.split(/\/|%/)[0] + new URL(before).hash.slice(1))
-      return this.#open()
-    }
-    const loss = here().path === this.#path ? undefined : lossWithin(this.room)
-    if (loss !== undefined) {
-      const wanted = location.href
-      history.replaceState(null, '', before)
-      if (!(await confirmed({ loss, verb: t('Leave this room') }))) return
-      history.pushState(null, '', wanted)
-    }
-    await this.#enter()
   }
 
   /** Waits until the node says who is signed in. Without the node, the page continues with stored data. */

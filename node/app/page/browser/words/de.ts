@@ -49,7 +49,6 @@ export const de = {
   'Under way…': 'Läuft …',
   Dismiss: 'Ausblenden',
   'Sign out': 'Abmelden',
-  'Leave this room': 'Diesen Raum verlassen',
   'Every browser, including this one, will need a new sign-in link from the node’s machine.':
     'Jeder Browser, auch dieser, braucht dann einen neuen Anmeldelink vom Rechner des Knotens.',
   'The node does not have {0}, and this browser deletes its copy.':

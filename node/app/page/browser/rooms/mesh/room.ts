@@ -161,6 +161,7 @@ export default class MeshRoom extends Room {
   #steps({ status, peers }: OverviewData, nodes: readonly MeshNode[]): TemplateResult | typeof nothing {
     if (!this.canChange || peers === undefined || !isNewcomer(status, nodes.length)) return nothing
     return html`<first-steps
+      .canInvite=${status.allow === undefined}
       .nodes=${nodes.length}
       .hasRhythm=${(status.global?.weightReporting ?? 0) > 0}
     ></first-steps>`

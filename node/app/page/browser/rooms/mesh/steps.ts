@@ -23,7 +23,12 @@ export function isNewcomer({ role, allow }: StatusDocument, nodes: number): bool
 
 /** What a person can do first. It is shown until the mesh has a folder, a second node and a signal, or until it is hidden. */
 class FirstSteps extends Room {
-  static override properties = { nodes: { attribute: false }, hasRhythm: { attribute: false } }
+  static override properties = {
+    canInvite: { attribute: false },
+    nodes: { attribute: false },
+    hasRhythm: { attribute: false },
+  }
+  declare canInvite: boolean
   declare nodes: number
   declare hasRhythm: boolean
   readonly #opening = new Action(this)
@@ -56,7 +61,7 @@ class FirstSteps extends Room {
       </header>
       <ul class="steps">
         ${step('private', folder, t('Keep your files encrypted, with their earlier versions.'), hasFolder)}
-        ${step('machine', invite, t('Send a link to a laptop or a server, and share a folder with it.'), hasCompany)}
+        ${this.canInvite ? step('machine', invite, t('Send a link to a laptop or a server, and share a folder with it.'), hasCompany) : nothing}
         ${step('signal', signal, t('Connect a sensor, and see whether your sites move together.'), hasSignal)}
         ${step('glyph', html`<a href="#/practice">${t('Practise')}</a>`, t('Breathe with a guide for a few minutes.'), false)}
       </ul>
