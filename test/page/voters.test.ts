@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import type { NodeHere } from '../helpers/here.ts'
-import { Stage } from '../helpers/processes.ts'
+import { eventually, Stage } from '../helpers/processes.ts'
 import { Looking, serve } from './browser.ts'
 
 describe('the page while one of three voters is away', () => {
@@ -22,6 +22,11 @@ describe('the page while one of three voters is away', () => {
       await stage.did(name, ['join', ticket, '--name', name, '--listen', '/ip4/127.0.0.1/tcp/0'], { env })
       last = await stage.run(name, env)
     }
+    // A node that is no member yet would get no copy, and its absence would then show nowhere.
+    await eventually(
+      'all three vote',
+      async () => (await stage.did('one', ['members'])).match(/ voter +voter /g)?.length === 3,
+    )
     await writeFile(stage.path('note'), 'A note.')
     await stage.did('one', ['add', stage.path('note')])
     looking = await Looking.at((await stage.did('one', ['ui', '--no-open'])).trim())
