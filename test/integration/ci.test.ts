@@ -55,7 +55,7 @@ describe('the scripts of CI', () => {
     const skipping = files.map((file) => readFileSync(file, 'utf8')).filter((text) => text.includes('this.skip()'))
     const PROGRAM = /'\/usr\/s?bin\/([\w-]+)'|spawnSync\('([\w-]+)'.*\.(?:error|status) !== (?:undefined|0)\)/g
     const programs = skipping.flatMap((text) => [...text.matchAll(PROGRAM)].map(([, path, name]) => path ?? name))
-    const packages = programs.map((program) => (program === 'node' ? 'nodejs' : program))
+    const packages = programs.map((program) => ({ node: 'nodejs', unshare: 'util-linux' })[program] ?? program)
     expect(packages).to.include.members(['lsof', 'nodejs', 'age'])
     run('quick')
     expect(readFileSync(join(root, 'installed'), 'utf8').split(/\s+/)).to.include.members(packages)

@@ -30,7 +30,7 @@ describe('the tour in README.md', () => {
     )
     expect(code, `${stdout}\n${stderr}`).to.equal(0)
     expect(stdout)
-      .to.match(/^ +Content +.*\bpin\b/m)
+      .to.match(/^Pin content:\n +add, pin /m)
       .and.not.match(/\b(kv|backup|agent)\b/)
     expect(stdout.trim().split('\n').slice(-2), stdout).to.deep.equal(['stopped', 'stopped'])
   })

@@ -80,7 +80,7 @@ describe('functions in a cell', () => {
   })
 
   it('serves the assets of a version on every member, and lets the script read them', async () => {
-    const picture = Buffer.from('89504e47ff00', 'hex')
+    const picture = Buffer.from('89504e470d0a1a0a0000000049444154', 'hex')
     const files = {
       'index.html': 'home',
       'a b/index.html': 'inner',
@@ -94,14 +94,14 @@ describe('functions in a cell', () => {
     await deploy('site', source, '--assets', folder)
     const url = await urlOf('b', 'site')
     const texts = await Promise.all(['/', '/a%20b/', '/about', '/.env', '/%ff'].map((path) => visit(url, path)))
-    const own = 'script 89504e47ff00'
+    const own = `script ${picture.toString('hex')}`
     expect(texts.map(({ text }) => text)).to.deep.equal(['home', 'inner', 'about', own, own])
     expect((await visit(url, '/a%20b?c')).headers.location).to.equal('/a%20b/?c')
     const { headers } = await visit(url, '/logo')
-    expect(headers).to.include({ 'content-type': 'image/png', 'content-length': '6' })
+    expect(headers).to.include({ 'content-type': 'image/png', 'content-length': '16' })
     expect((await visit(url, '/logo', { 'if-none-match': headers.etag })).status).to.equal(304)
     await deploy('site', source.replace("'script '", "'second '"))
-    await until(async () => (await visit(url, '/other')).text === 'second 89504e47ff00')
+    await until(async () => (await visit(url, '/other')).text === `second ${picture.toString('hex')}`)
     await deploy('site', source, '--no-assets')
     await until(async () => (await visit(url)).text === 'script undefined')
     await did('function', 'rollback', 'site')

@@ -96,13 +96,13 @@ describe('the cell on the command line, with real nodes', () => {
   it('on a light node refuses with the names of those to ask', async () => {
     for (const args of [
       ['cell', 'status'],
-      ['leave', '--yes'],
       ['peers', 'rm', 'two'],
     ]) {
       const error = await refused('light', args)
       expect(error).to.include({ exit: 4, code: 'E_NOT_IN_ROLE', stdout: '' })
       expect(error.hint).to.match(/^ask .*\bone\b/)
     }
+    expect((await refused('light', ['leave', '--yes'])).hint).to.include('kairos member rm light')
     expect((await stage.json<StatusDocument>('light', ['status'])).cells).to.deep.equal([])
     expect(await stage.did('light', ['recover'])).to.include('To recover the cell, run this command on a full node')
   })

@@ -1,5 +1,5 @@
 import { detect } from 'chardet'
-import { textIn } from '../../../base/text/decode.ts'
+import { decoderFor, textIn } from '../../../base/text/decode.ts'
 
 const SAMPLE_BYTES = 8192
 /** Control characters that text does not have. Tabs, line ends, form feeds and escapes are text. */
@@ -23,7 +23,8 @@ export function decode(bytes: Buffer): Decoded {
   try {
     text = textIn(bytes) ?? decodeAs(detect(bytes.subarray(0, SAMPLE_BYTES)) ?? 'UTF-8', bytes)
   } catch {
-    return { skipped: 'malformed' }
+    // Only a byte order mark claims that such a file is text.
+    return { skipped: decoderFor(bytes).encoding === 'utf-8' ? 'binary' : 'malformed' }
   }
   const sample = text.slice(0, SAMPLE_BYTES)
   const controls = sample.match(CONTROLS)?.length ?? 0

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import type { Command } from 'commander'
-import { shownVerbs, useOverview } from '../../../../node/base/cli/help.ts'
+import { useOverview } from '../../../../node/app/start/overview.ts'
+import { shownVerbs } from '../../../../node/base/cli/help.ts'
 import { createProgram } from '../../../../node/base/cli/program.ts'
 import { outlineVerbs, VERBS } from '../../../../node/app/start/verb-table.ts'
 import { kairosHere } from '../../../helpers/here.ts'
