@@ -57,8 +57,21 @@ export const required = (external) => ({
       if (!isBuiltin(path) && !external.some((name) => path === name || path.startsWith(`${name}/`))) return undefined
       return kind === 'require-call' ? { path, external: true } : { path, namespace: 'required' }
     })
-    build.onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({
-      contents: isBuiltin(path) ? exportsOf(path) : `module.exports = require('${path}')`,
+    build.onResolve({ filter: /^#whole$/, namespace: 'required' }, ({ importer }) => ({
+      path: importer,
+      suffix: WHOLE,
+      namespace: 'required',
     }))
+    build.onLoad({ filter: /./, namespace: 'required' }, ({ path, suffix }) => {
+      if (isBuiltin(path)) return { contents: exportsOf(path) }
+      return { contents: suffix === WHOLE ? `module.exports = require('${path}')` : exportsOfPackage(path) }
+    })
   },
 })
+
+const WHOLE = '?whole'
+/** esbuild takes whatever is required for CommonJS, and would give a whole ES module as its default export. */
+const exportsOfPackage = (name) => `
+  export * from '#whole'
+  const loaded = require('${name}')
+  export default loaded[Symbol.toStringTag] === 'Module' ? loaded.default : loaded`

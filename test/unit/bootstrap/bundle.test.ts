@@ -1,10 +1,14 @@
 import { expect } from 'chai'
+import { build } from 'esbuild'
 import { spawnSync } from 'node:child_process'
 import { copyFile, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { runInThisContext } from 'node:vm'
 import { bundle } from '../../../bootstrap/build/bundle.js'
+import { required } from '../../../bootstrap/build/bundle-script.js'
 import { inFull } from '../../helpers/in-full.ts'
 
 const BIN = join(import.meta.dirname, '../../../node/bin.js')
@@ -21,6 +25,30 @@ describe('the bundle that a checkout starts', () => {
     const script = await readFile(SCRIPT, 'latin1')
     const keys = script.matchAll(/__(?:esm|commonJS)\([^"]*"([^"]*)"/g).map(([, key]) => key)
     expect([...new Set(keys)]).to.deep.equal(['module'])
+  })
+
+  it('gives a script the same exports of a package outside it that a module would get', async () => {
+    const entry = join(root, 'entry.mjs')
+    const packages = {
+      modern: ['index.mjs', 'export default "first"; export const named = "second"'],
+      common: ['index.cjs', 'exports.__esModule = true; exports.named = "third"'],
+    }
+    for (const [name, [main, text]] of Object.entries(packages)) {
+      await mkdir(join(root, 'node_modules', name), { recursive: true })
+      await writeFile(join(root, 'node_modules', name, 'package.json'), JSON.stringify({ main }))
+      await writeFile(join(root, 'node_modules', name, main), text)
+    }
+    await writeFile(
+      entry,
+      `import modern, { named } from 'modern'
+      import common, { named as other } from 'common'
+      export const seen = [modern, named, common.named, other]`,
+    )
+    const plugins = [required(Object.keys(packages))]
+    const { outputFiles } = await build({ entryPoints: [entry], bundle: true, format: 'cjs', write: false, plugins })
+    const script = { exports: {} }
+    runInThisContext(`(require, module) => {${outputFiles[0].text}}`)(createRequire(entry), script)
+    expect(script.exports.seen).to.deep.equal(['first', 'second', 'third', 'third'])
   })
 
   inFull.it('runs a small command without the parts of Node that are slow to load', async () => {
