@@ -28,7 +28,7 @@ export {
   type OutsideReport,
 } from './marks/mark-commands.ts'
 export { askedMetadata, fileNameIn, whenAddedAs } from './marks/file-name.ts'
-export { allNamesOf } from './marks/pin-names.ts'
+export { allNamesOf } from './marks/name-text.ts'
 export { grantsOn, rootsChangedBy, type Grant } from './marks/grants.ts'
 export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'

@@ -1,7 +1,7 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
 import type { Client } from '../../base/cli/client.ts'
-import { allNamesOf } from './marks/pin-names.ts'
+import { allNamesOf } from './marks/name-text.ts'
 import { addPin, getPin } from './routes.ts'
 import type { PinRemovalDocument } from './schemas.ts'
 

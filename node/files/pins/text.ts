@@ -9,7 +9,7 @@ import type {
   PinSummary,
   RepairPlanDocument,
 } from './schemas.ts'
-import { allNamesOf } from './marks/pin-names.ts'
+import { allNamesOf } from './marks/name-text.ts'
 import { percent } from '../../base/cli/progress.ts'
 import { LEAST_OF_ID, narrowTable } from '../../base/cli/narrow.ts'
 import { folded, humanDuration, humanSize, list, printable, someOf } from '../../base/cli/text.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { matches, renaming } from '../../../../node/app/page/browser/rooms/content/names.ts'
 import { askedMetadata, splitFileName } from '../../../../node/files/pins/marks/file-name.ts'
-import { allNamesOf } from '../../../../node/files/pins/marks/pin-names.ts'
+import { allNamesOf } from '../../../../node/files/pins/marks/name-text.ts'
 import type { PinOptions } from '../../../../node/files/pins/schemas.ts'
 
 describe('the names of a pin on the page', () => {

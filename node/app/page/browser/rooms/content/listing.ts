@@ -4,7 +4,7 @@ import type { listDirectory, statContent } from '../../../../../files/content/ro
 import type { StatDocument } from '../../../../../files/content/schemas.ts'
 import type { listFolderFiles } from '../../../../../files/folders/device/routes.ts'
 import type { getPin, listPins, listPinStatuses, showPinStatus } from '../../../../../files/pins/routes.ts'
-import { allNamesOf } from '../../../../../files/pins/marks/pin-names.ts'
+import { allNamesOf } from '../../../../../files/pins/marks/name-text.ts'
 import type { PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import { textIn } from '../../../../../base/text/decode.ts'
 import { addressOf } from '../../address.ts'

@@ -1,5 +1,5 @@
 /** The same bytes have one pin, which is shown as a file for each of its names. This module draws nothing and asks nothing. */
-import { allNamesOf, type NamedPin } from '../../../../../files/pins/marks/pin-names.ts'
+import { allNamesOf, type NamedPin } from '../../../../../files/pins/marks/name-text.ts'
 
 /** The options of a pin that change one of its names, and leave the others. An empty `to` removes the name. */
 export function renaming(pin: NamedPin, from: string, to: string): { name: string; fileNames?: string[] } {

@@ -1,6 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { addPin, getPin, recoverPins, showPinStatus } from '../../../../../files/pins/routes.ts'
-import { allNamesOf } from '../../../../../files/pins/marks/pin-names.ts'
+import { allNamesOf } from '../../../../../files/pins/marks/name-text.ts'
 import type { PinCopy, PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import type { showValidators } from '../../../../../mesh/chain/routes.ts'
 import { Action, type Field } from '../../action.ts'

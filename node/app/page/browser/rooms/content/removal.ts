@@ -1,7 +1,7 @@
 /** Unpins a file or deletes it from its folder, if it is still what the person saw. */
 import type { listFolderFiles, removeFolderFile } from '../../../../../files/folders/device/routes.ts'
 import type { addPin, getPin, removePin } from '../../../../../files/pins/routes.ts'
-import { allNamesOf } from '../../../../../files/pins/marks/pin-names.ts'
+import { allNamesOf } from '../../../../../files/pins/marks/name-text.ts'
 import type { PinClaim, PinDocument } from '../../../../../files/pins/schemas.ts'
 import type { Action } from '../../action.ts'
 import { ApiError, get, post } from '../../api.ts'
