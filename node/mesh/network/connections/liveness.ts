@@ -116,14 +116,16 @@ export class Liveness implements Service {
     const times = { heardAt: this.#now, pingedAt: this.#now, outlivedAt: undefined, roundTripMs: 0, roundTrips: [] }
     const link: Tracked = { connection, ...times, isPingOpen: false, isSuspect: false, isSpare: false }
     this.#links.set(connection, link)
-    partsOf(connection).maConn?.addEventListener('message', () => {
+    const received = (): void => {
       link.heardAt = this.#now
       link.askedAt = link.outlivedAt = undefined
       link.isSuspect = false
-    })
+    }
+    // The socket tells of each piece of a large packet. Only the muxer tells of a small one (patches/small-frames.ts).
+    partsOf(connection).maConn?.addEventListener('message', received)
     // What is sent in the tick in which bytes arrived is probably an answer itself.
     const sent = (): void => void (this.#now > link.heardAt && (link.askedAt ??= this.#now))
-    countTraffic(connection, { sent, received: () => undefined })
+    countTraffic(connection, { sent, received })
     this.#ping(link)
   }
 

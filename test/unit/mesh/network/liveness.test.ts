@@ -6,6 +6,7 @@ import { expect } from 'chai'
 import { HostChanges } from '../../../../node/mesh/network/connections/host-changes.ts'
 import { isOutlived, judgeLink, type LinkHealth } from '../../../../node/mesh/network/connections/link-health.ts'
 import { isAnswering, Liveness } from '../../../../node/mesh/network/connections/liveness.ts'
+import { partsOf } from '../../../../node/mesh/network/patches/connection-parts.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { connect, startLibp2p, until, type TestLibp2p } from '../../../helpers/network/libp2p-pair.ts'
 
@@ -104,6 +105,20 @@ describe('liveness of connections', () => {
     socketOf(theirs).pause()
     await gone
     expect(a!.getConnections()).to.deep.equal([])
+  })
+
+  it('takes small frames for life while its own ping has no answer', async () => {
+    await connect(a!, b!)
+    await until(() => b!.getConnections().length === 1)
+    const [ours, theirs] = [a!.getConnections()[0]!, b!.getConnections()[0]!]
+    partsOf(ours).muxer!.ping = () => new Promise(() => undefined)
+    let ticks = 0
+    liveness = new Liveness({ libp2p: a!, logger: defaultLogger(), tickEveryMs: 2, isWatched: () => ++ticks < 0 })
+    await liveness.start()
+    // A silent connection would be cut after 40 ticks.
+    const goesOn = () => ticks < 60 && ours.status === 'open'
+    while (goesOn()) await partsOf(theirs).muxer!.ping()
+    expect(ours.status).to.equal('open')
   })
 
   inFull.it('replaces a broken connection to a watched peer, and identifies the peer again for gossip', async () => {
