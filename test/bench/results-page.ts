@@ -31,7 +31,7 @@ export function updatedPage(old: string, measured: Measured, run: string): strin
   const before = groups.some(({ kept }) => kept !== undefined) ? head.split('\n').at(-1)! : run
   const isUsual = machineOf(before) === machineOf(run)
   const usual = isUsual && groups.some(({ report }) => report !== undefined) ? extendDays(before, run) : before
-  const note = isUsual ? [] : [`This group: ${run}`]
+  const note = isUsual ? [] : [`This group: ${whatDiffers(run, before)}.`]
   const sections = groups.flatMap(({ name, report, kept }) =>
     report === undefined
       ? (kept ?? [])
@@ -44,6 +44,14 @@ const noteOn = ({ disturbances = [] }: { disturbances?: string[] }): string[] =>
   disturbances.length === 0 ? [] : [disturbances.join(' ')]
 
 const machineOf = (run: string): string => run.slice(run.indexOf(', '))
+
+/** @returns the day of the run, and the parts of its machine that the page's machine lacks */
+function whatDiffers(run: string, usual: string): string {
+  const partsOf = (line: string): string[] => line.replace(/\.$/, '').split(', ')
+  const shared = partsOf(usual).slice(1)
+  const own = partsOf(run).filter((part) => !shared.includes(part))
+  return own.join(', ')
+}
 
 /** Groups that ran on the same machine share one line, which gives the first and the last of their days. */
 function extendDays(before: string, run: string): string {

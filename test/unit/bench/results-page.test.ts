@@ -57,7 +57,7 @@ describe('the page of results', () => {
 
   it('notes another machine in its group', () => {
     expect(updatedPage(old, { soak }, 'Tuesday, 8 cores')).to.match(
-      /Monday, 2 cores\n.*This group: Tuesday, 8 cores\n\n## kv/s,
+      /Monday, 2 cores\n.*This group: Tuesday, 8 cores\.\n\n## kv/s,
     )
   })
 
