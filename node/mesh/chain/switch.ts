@@ -143,13 +143,14 @@ export function checkSwitch(node: Node): Finding[] {
     unheard.length > 0 ? unheard : validators.filter((one) => !agreed.includes(one)).map(({ key }) => peerIdOf(key))
   const names = someOf(awaited.map((peerId) => node.membership.recall(peerId)?.name ?? peerId))
   const who = rules.version ? 'all nodes' : 'validators with over two thirds of the power'
+  const forCells = rules.version && unheard.length === 0 ? ', and a validator speaks for its whole cell' : ''
   const shortcut = rules.version
     ? '. `kairos validator move policy version=9` does not wait, and shuts out nodes of 0.8.0'
     : ''
   const remedy =
     awaited.length === 0
       ? 'wait a few epochs, because the validators switch it by themselves'
-      : `the chain switches by itself once ${who} have upgraded and ended their trial; this node has not heard that from ${names}${shortcut}`
+      : `the chain switches by itself once ${who} have upgraded and ended their trial; this node has not heard that from ${names}${forCells}${shortcut}`
   const message = 'the chain still has the rules of an earlier release'
   if (hasSummaries(policy)) return [advice('chain rules', message, remedy)]
   return [warning('chain rules', `${message}, under which the signals of upgraded nodes do not count`, remedy)]
