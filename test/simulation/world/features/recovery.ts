@@ -104,12 +104,22 @@ export function createFeature(world: World): Feature {
     for (const node of places) {
       const flags = action.args.map((word) => (word === 'NAME' ? node.peerId : word))
       const judge = await watchRecovery(world, node, complaint)
+      if (action.args[0] === '--accept' && !action.from) await noteAcceptedWords(action.args[1])
       if (action.args[0] === '--backup')
         answers.push(await restore(node, node.cell.backups.at(-1)!, 'recover --backup'))
       else answers.push(await (action.from ? introduce(sources[0], node) : recover(node, ...flags)))
       if (answers.at(-1)!.node === node) await judge(answers.at(-1)!)
     }
     return answers.find(({ ok }) => !ok) ?? answers.at(-1)
+  }
+
+  /** An operator who types the words of another cell accepts the generation that this cell asks for. */
+  async function noteAcceptedWords(words: string): Promise<void> {
+    for (const node of world.fullNodes().filter(isRunning)) {
+      const facts = await world.get(node, 'recovery')
+      const asked = (facts?.words === words && facts.chain.unaccepted?.generation) || 0
+      accepted.set(node.cell.name, Math.max(accepted.get(node.cell.name) ?? 0, asked))
+    }
   }
 
   /** No generation speaks for its cell at another operator before a vote. */
