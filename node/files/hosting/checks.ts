@@ -69,10 +69,11 @@ function troubleOf(row: CopyRow, { now, auditPeriodMs, hasLeft }: CheckTimes): H
   const there = (verb: string, ...args: string[]): Action => command(verb, args, { on: 'cells', names: [host] })
   const copy = `the copy of ${subject} at ${host}`
   const age = humanDuration(Math.max(0, now - since) / 1000)
-  if (state === 'full')
-    return trouble(true, message, phrase('allow more space', there('host allow', 'CELL', '--space', 'SIZE')))
+  const allow = there('host allow', 'CELL', '--space', 'SIZE')
+  if (state === 'full') return trouble(true, message, phrase('allow more space', allow))
   if (reportsStaleHead(row)) return { host, isBad: true, message, remedy: adviseMerge(subject) }
-  if (state === 'refused') return trouble(true, message, suggest`check ${there('host ls')}`)
+  if (state === 'refused')
+    return trouble(true, message, suggest`check ${there('host ls')} and allow this cell with ${allow}`)
   if (state === 'failed')
     return trouble(true, `${copy} has failed: ${message}`, suggest`run ${there('repo verify', '--repair')}`)
   if (fault !== null && now - fault.at < DAY_MS)

@@ -162,7 +162,7 @@ export function createFeature(world: World): Feature {
         },
       },
     },
-    remedies: { 'host allow': { follow: allowAgain }, 'host ls': { follow: allowAgain } },
+    remedies: { 'host allow': { follow: allowAgain } },
     // The operators of this world do not look for another host.
     accepts: (complaint) =>
       complaint.source === 'hosted copies' && (findHost(complaint)?.isGone || /has left the mesh/.test(complaint.text)),
