@@ -2,7 +2,7 @@ import type { Tree } from '../../../consensus/cell-state/index.ts'
 import { command, joinAdvice, phrase, suggest, type Action, type Advice } from '../../../protocols/shared/advice.ts'
 import { reportsStaleHead } from '../../../protocols/shared/released-texts.ts'
 import { counted, humanDuration, humanSize, printable } from '../../base/cli/text.ts'
-import { advice, bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import { advice, bad, good, lasting, warning, type Finding } from '../../base/host/findings.ts'
 import {
   isFolder,
   isoOf,
@@ -29,6 +29,8 @@ export interface HostProblem {
   isBad: boolean
   message: string
   remedy: Advice
+  /** Why no command ends the warning. */
+  stays?: string
 }
 
 export interface CheckTimes {
@@ -76,12 +78,11 @@ function troubleOf(row: CopyRow, { now, auditPeriodMs, hasLeft }: CheckTimes): H
     return trouble(true, message, suggest`check ${there('host ls')} and allow this cell with ${allow}`)
   if (state === 'failed')
     return trouble(true, `${copy} has failed: ${message}`, suggest`run ${there('repo verify', '--repair')}`)
-  if (fault !== null && now - fault.at < DAY_MS)
-    return trouble(
-      state !== 'held',
-      `at ${isoOf(fault.at)}, ${fault.message}`,
-      suggest`check its disk and ${there('doctor')}`,
-    )
+  if (fault !== null && now - fault.at < DAY_MS) {
+    const text = `at ${isoOf(fault.at)}, ${fault.message}`
+    const recent = trouble(state !== 'held', text, suggest`check its disk and ${there('doctor')}`)
+    return recent.isBad ? recent : { ...recent, stays: 'the copy is held again, and its fault is shown for a day' }
+  }
   if (state === 'unreachable' && now - since > HOUR_MS)
     return trouble(false, `for ${age}, ${message}`, phrase('start its nodes', there('run')))
   if (state === 'fetching' && now - since > DAY_MS)
@@ -106,7 +107,10 @@ export async function checkCopies(
   // A lost copy never returns, so its remedy must not hide behind that of another host.
   const lost = troubles.find(({ host }) => times.hasLeft(host))
   const remedy = joinAdvice(troubles.filter((one) => one === worst || one === lost).map((one) => one.remedy))
-  if (worst !== undefined) return [(worst.isBad ? bad : warning)(check, named.join('; '), remedy)]
+  if (worst !== undefined) {
+    const finding = (worst.isBad ? bad : warning)(check, named.join('; '), remedy)
+    return [worst.stays === undefined ? finding : lasting(finding, worst.stays)]
+  }
   const held = rows.filter(({ state }) => state === 'held').length
   const subjects = [...new Set(rows.map(({ subject }) => subject))]
   const canName = subjects.length <= MAX_NAMED && !subjects.some(isFolder)
