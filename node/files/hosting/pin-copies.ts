@@ -88,7 +88,8 @@ export class PinCopies {
 
   /** The leader calls this often. It starts the visits that are due. */
   step(signal: AbortSignal): void {
-    const now = performance.now()
+    // The wall clock counts the time for which the machine has slept, as the age of an audit does.
+    const now = this.#node.clock.now()
     const { length } = this.#node.chain.state.operators
     if (now < this.#scanAt && length === this.#operators) return
     this.#operators = length
@@ -128,7 +129,7 @@ export class PinCopies {
       const lookMs = (this.#node.config.pins.audit_period_s * 1000) / LOOKS_PER_PERIOD
       plan.misses = report?.state === 'held' ? 0 : plan.misses + 1
       const retryMs = plan.misses === 0 ? Infinity : backoffMs(plan.misses - 1, FIRST_RETRY_MS, LAST_RETRY_MS)
-      plan.dueAt = performance.now() + Math.min(lookMs, retryMs)
+      plan.dueAt = this.#node.clock.now() + Math.min(lookMs, retryMs)
     }
   }
 

@@ -1,4 +1,4 @@
-# The next look at a copy waits on a clock that ignores days of sleep, so the tenant blames a sound host meanwhile.
+# A tenant that has slept for days audits its copies at once, and does not blame a sound host.
 seed 25619613
 ash founds a mesh
 bay joins ash as a sleeper
