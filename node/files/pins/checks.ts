@@ -53,6 +53,10 @@ function adviseOnLoss(tree: Tree | undefined, cid: string): Advice {
   return suggest`${remove}; the folder ${id} would pin it again, so first run \`kairos folder status ${id} --verify\` on a device and \`kairos folder prune ${id}\` here, which removes all earlier versions, or give the folder up with ${command('folder rm', [id, '--everywhere'], IF_LOST)}`
 }
 
+function adviseOnSleeper(name: string): Advice {
+  return suggest`wake ${name}, which may have the last copy, or run ${command('member rm', [name], { if: 'lost' })} if it is lost for good`
+}
+
 function failed({ failed: { count, first } }: PinHealth, tree: Tree | undefined): Finding {
   if (first === undefined) return good('pins', 'no pin has failed here')
   const why = first.reason === null ? '' : `: ${first.reason.message || first.reason.code}`
@@ -113,7 +117,7 @@ function checkCopies(census: Census | undefined, tree: Tree | undefined): Findin
       suggest`${phrase(`start ${names}`, command('run', [], onNodes(...holders)))}; ${plan}`,
     )
   // The finding `pins` names this way out too, but not while the fetch is tried again.
-  const exit = has === 0 && sleepers === undefined ? suggest`; ${adviseOnLoss(tree, cid)}` : ''
+  const exit = has === 0 ? suggest`; ${sleepers ? adviseOnSleeper(sleepers[0]!) : adviseOnLoss(tree, cid)}` : ''
   return bad(
     'pin copies',
     `${message}, because it failed on ${names}`,

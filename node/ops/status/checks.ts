@@ -2,6 +2,7 @@ import { access, constants } from 'node:fs/promises'
 import {
   command,
   connectTo,
+  JOIN_AGAIN,
   JOIN_ANEW,
   phrase,
   RESTART,
@@ -27,6 +28,17 @@ const CHECKS: readonly Check[] = [listening, connected, keys, store, quota, sign
 export function checkNode(parts: Parts): Promise<Finding[]> {
   return Promise.all(CHECKS.map((check) => check(parts)))
 }
+
+/** What a node does about these refusals by its peers. */
+const REJOIN = new Map<string | undefined, Advice>(
+  Object.entries({
+    E_CERT_REVOKED: phrase(
+      '; if your cell has revoked this node or its inviter, join with a new ticket in an empty directory',
+      JOIN_ANEW,
+    ),
+    E_CERT_NOT_FROM_GENESIS: suggest`; if your cell was restored from a backup that is older than this node, stop this node and run ${JOIN_AGAIN} with a new ticket`,
+  }),
+)
 
 function finding(check: string, ok: boolean, message: string, remedy: string | Advice): Finding {
   return ok ? good(check, message) : bad(check, message, remedy)
@@ -56,13 +68,7 @@ async function connected(parts: Parts): Promise<Finding> {
   const refusal = last === undefined ? '' : `; the last one said ${last.code}: ${last.message}`
   const alone = !expectsPeers(parts)
   // A full node has a state to save, so `kairos recover` advises it.
-  const rejoin =
-    last?.code === 'E_CERT_REVOKED' && parts.membership.self.role !== 'full'
-      ? phrase(
-          '; if your cell has revoked this node or its inviter, join with a new ticket in an empty directory',
-          JOIN_ANEW,
-        )
-      : ''
+  const rejoin = parts.membership.self.role === 'full' ? '' : (REJOIN.get(last?.code) ?? '')
   return finding(
     'peers',
     count > 0 || alone,

@@ -13,26 +13,7 @@ interface KnownFailure {
   recently?: RegExp
 }
 
-export const KNOWN_FAILURES: Record<string, KnownFailure> = {
-  'audit-after-a-sleep': {
-    area: 'hosting',
-    check: /the warning "hosted copies" has neither/,
-    detail: /has not passed an audit for three periods/,
-    after: /sleeps for \d+ days/,
-  },
-  'folder-of-a-lost-sleeper': {
-    area: 'folders',
-    check: /does not mend "pins"/,
-    detail: /which is away.*the folder \w+ would pin it again/,
-    after: /is lost with its disk/,
-  },
-  'light-node-after-a-restore': {
-    area: 'membership',
-    check: /does not mend "chain"/,
-    detail: /E_SYNC_NOBODY[^]*E_CERT_NOT_FROM_GENESIS/,
-    after: /kairos restore/,
-  },
-}
+export const KNOWN_FAILURES: Record<string, KnownFailure> = {}
 
 export function findKnownFailure(
   check: string,

@@ -1,4 +1,4 @@
-# A light node joined after the backup, through a node that the restored cell does not know. Its doctor does not say to join again.
+# A light node joined after the backup, through a node that the restored cell does not know. It is told to join again.
 seed 25619614
 ash founds a mesh
 ash makes a backup

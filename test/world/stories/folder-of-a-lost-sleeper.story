@@ -1,4 +1,4 @@
-# The only device of a folder and its other copy are lost. The advice does not end the folder's pins.
+# The only device of a folder and its other copy are lost. The advice removes the sleeper, and then ends the pins.
 seed 25619599
 ash founds a mesh
 bay joins ash as a sleeper
