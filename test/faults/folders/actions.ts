@@ -1,4 +1,5 @@
 /** What happens while files are on their way. To cover a new verb, add it to an action, or add an action to a table. */
+import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { existsSync, readFileSync, readlinkSync, rmSync, symlinkSync, watch } from 'node:fs'
 import { join } from 'node:path'
@@ -160,6 +161,12 @@ export const HARMLESS: Record<string, Action> = {
     await transfer(world, dice, dice.pick(DEVICES)!)
     await world.attempt(device, `folder status ${world.folder} --wait`)
     await world.attempt(device, `folder only ${world.folder} --all`)
+  },
+  /** A folder stays with a home cell that has not left the mesh. */
+  async 'try to move'(world, dice) {
+    const owner = dice.pick(OWNERS)!
+    await transfer(world, dice, owner)
+    assert.equal(await world.attempt(owner, `folder move ${world.folder}`, /E_FOLDER_HOME/), undefined)
   },
   async 'change hosts'(world, dice) {
     const hosts = `folder hosts ${world.folder} --with=`
