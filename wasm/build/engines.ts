@@ -18,7 +18,7 @@ export const ENGINES: readonly Engine[] = [
   { name: 'bft', variants: ['plain', 'tokens'] },
 ]
 
-// What Node 20 and browsers run. Never --all-features, whose result Node refuses; relaxed-simd showed no gain.
+// What Node and browsers run. Never --all-features, whose result Node refuses; relaxed-simd showed no gain.
 export const VARIANTS = {
   plain: { rustc: [], wasmOpt: [] },
   simd: { rustc: ['-Ctarget-feature=+simd128'], wasmOpt: ['--enable-simd'] },
@@ -28,6 +28,7 @@ export const VARIANTS = {
 
 export const WASM_OPT = [
   '-O3',
+  '--strip-target-features',
   '--enable-bulk-memory',
   '--enable-sign-ext',
   '--enable-mutable-globals',

@@ -1,6 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { condaPrefix } from './conda.ts'
 import { WASM } from './engines.ts'
 import { ask, BuildError, main, pinnedRust, run, rust } from './run.ts'
 
@@ -25,20 +24,12 @@ async function libraryFlags(): Promise<string[]> {
   if (root === undefined)
     throw new BuildError(`Rust ${release} is missing; \`npm run build:wasm -- --tools\` says how to install it`)
   if (existsSync(join(root, 'lib/rustlib', TARGET))) return []
-  const withConda = [
-    'install',
-    '--yes',
-    '--prefix',
-    condaPrefix(release),
-    '--channel',
-    'conda-forge',
-    `rust-src=${release}`,
-  ]
+  const addSource = ['component', 'add', '--toolchain', release, 'rust-src']
   const hasSource = (): boolean => existsSync(join(root, 'lib/rustlib/src/rust/library'))
-  if (!hasSource() && process.argv.includes('--install')) await run('micromamba', withConda)
+  if (!hasSource() && process.argv.includes('--install')) await run('rustup', addSource)
   if (hasSource()) return ['-Zbuild-std=core,alloc']
   throw new BuildError(
-    `Rust has no library for ${TARGET}; run \`rustup target add --toolchain ${release} ${TARGET}\`, or add --install for the Rust of conda-forge`,
+    `Rust has no library for ${TARGET}; run \`rustup target add --toolchain ${release} ${TARGET}\`, or add --install to build it from source`,
   )
 }
 

@@ -11,7 +11,7 @@ import { installBinaryen, installRust, missingCheckTools, missingTools, requireT
 const HELP = `npm run build:wasm [-- FLAG]   builds every engine into wasm/modules
   --check     builds from clean beside them and fails when a byte differs from what is there
   --tools     only says which tools are missing, for this and for check:wasm
-  --install   only installs the pinned Rust from conda-forge, where it is missing
+  --install   only installs the pinned Rust with rustup, where it is missing
   --json      the sizes as JSON on stdout`
 
 /** Bytes of a module, as it is and as a web server would send it. */

@@ -1,7 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
-import { delimiter, dirname, join } from 'node:path'
-import { condaPrograms } from './conda.ts'
+import { dirname, join } from 'node:path'
 import { WASM } from './engines.ts'
 
 /** An error that the user can fix. Only its message is shown. */
@@ -9,7 +8,7 @@ export class BuildError extends Error {
   override name = 'BuildError'
 }
 
-/** @returns the release that `rust-toolchain.toml` pins, such as 1.96.0 */
+/** @returns the release that `rust-toolchain.toml` pins, such as 1.100.1 */
 export function pinnedRust(): string {
   const pinned = /^channel = "(.+)"$/m.exec(readFileSync(join(WASM, 'rust-toolchain.toml'), 'utf8'))?.[1]
   if (pinned === undefined) throw new BuildError('wasm/rust-toolchain.toml names no channel')
@@ -80,8 +79,7 @@ function rustEnvironment(): NodeJS.ProcessEnv {
   const kept = Object.entries(process.env).filter(
     ([name]) => !/^(RUST(FLAGS|C|DOC)|CARGO_(ENCODED|BUILD|PROFILE|TARGET|INCREMENTAL))/.test(name),
   )
-  const PATH = [condaPrograms(pinnedRust()), process.env['PATH']].filter(Boolean).join(delimiter)
-  return { ...Object.fromEntries(kept), PATH, RUSTUP_TOOLCHAIN: pinnedRust(), RUSTUP_AUTO_INSTALL: '0' }
+  return { ...Object.fromEntries(kept), RUSTUP_TOOLCHAIN: pinnedRust(), RUSTUP_AUTO_INSTALL: '0' }
 }
 
 export function say(text: string): void {

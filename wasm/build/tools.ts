@@ -1,6 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { installArguments } from './conda.ts'
 import { ENGINES, TARGET, type Need } from './engines.ts'
 import { installTool, toolFolder } from './npm-tool.ts'
 import { ask, BuildError, bundledProtoc, pinnedRust, run } from './run.ts'
@@ -11,14 +10,17 @@ const HOW_TO_GET: Record<Need, string> = {
 
 const BINARYEN_PINS = join(import.meta.dirname, 'binaryen')
 
-const OR_CONDA = '; or from conda-forge: npm run build:wasm -- --install'
+function installArguments(): string[] {
+  const parts = ['--profile', 'minimal', '--component', 'clippy,rustfmt', '--target', TARGET]
+  return ['toolchain', 'install', pinnedRust(), '--no-self-update', ...parts]
+}
 
-/** Installs the pinned Rust from conda-forge, unless it is there with its WebAssembly target. @throws {BuildError} */
+/** Installs the pinned Rust, unless it is there with its WebAssembly target. @throws {BuildError} */
 export async function installRust(): Promise<void> {
-  if (missingRust().length === 0) return
-  if (ask('micromamba', ['--version'], process.env) === undefined)
-    throw new BuildError('--install needs micromamba (https://mamba.readthedocs.io); --tools shows the way with rustup')
-  await run('micromamba', installArguments(pinnedRust(), TARGET))
+  const missing = missingCheckTools()
+  if (missing.length === 0) return
+  if (ask('rustup', ['--version']) === undefined) requireTools(missing)
+  await run('rustup', installArguments())
 }
 
 /** @throws {BuildError} with one line for each tool that is missing */
@@ -49,7 +51,7 @@ function missingNeeds(): string[] {
 
 function missingRust(): string[] {
   const pinned = pinnedRust()
-  const install = `rustup toolchain install ${pinned} --profile minimal --component clippy,rustfmt --target ${TARGET}${OR_CONDA}`
+  const install = `rustup ${installArguments().join(' ')}`
   const found = ['cargo', 'rustc'].map((command) => ask(command, ['--version'])?.split(' ')[1])
   if (found.every((version) => version === undefined) && ask('rustup', ['--version']) === undefined) {
     return [`Rust ${pinned}: get rustup from https://rustup.rs, then ${install}`]

@@ -20,7 +20,7 @@ export class BftNode {
      *
      * Errors: E_BFT_INPUT when it is not a start, or its log not of this height.
      */
-    constructor(start: Uint8Array, host: any);
+    constructor(start: Uint8Array | number[], host: any);
 }
 
 /**
@@ -31,7 +31,7 @@ export function effects(): number;
 /**
  * The key of a seed, 32 bytes each; nothing of a seed of another length.
  */
-export function public_key(seed: Uint8Array): Uint8Array;
+export function public_key(seed: Uint8Array | number[]): Uint8Array;
 
 /**
  * Makes room for an input of `length` bytes, at most 256 KiB; what was written there stays. Returns its address, which is
@@ -42,12 +42,12 @@ export function room(length: number): number;
 /**
  * A signature as the engine makes them, 64 bytes; nothing with a seed of another length than 32 bytes.
  */
-export function sign(seed: Uint8Array, bytes: Uint8Array): Uint8Array;
+export function sign(seed: Uint8Array | number[], bytes: Uint8Array | number[]): Uint8Array;
 
 /**
  * Whether a signature is valid by the rule that the engine holds to.
  */
-export function verify(key: Uint8Array, bytes: Uint8Array, signature: Uint8Array): boolean;
+export function verify(key: Uint8Array | number[], bytes: Uint8Array | number[], signature: Uint8Array | number[]): boolean;
 
 export type InitInput = RequestInfo | URL | Response | BufferSource | WebAssembly.Module;
 
@@ -55,15 +55,17 @@ export interface InitOutput {
     readonly memory: WebAssembly.Memory;
     readonly __wbg_bftnode_free: (a: number, b: number) => void;
     readonly bftnode_input: (a: number, b: number) => number;
-    readonly bftnode_new: (a: number, b: number, c: number, d: number) => void;
+    readonly bftnode_new: (a: number, b: number, c: any) => [number, number, number];
     readonly effects: () => number;
-    readonly public_key: (a: number, b: number, c: number) => void;
+    readonly public_key: (a: number, b: number) => [number, number];
     readonly room: (a: number) => number;
-    readonly sign: (a: number, b: number, c: number, d: number, e: number) => void;
+    readonly sign: (a: number, b: number, c: number, d: number) => [number, number];
     readonly verify: (a: number, b: number, c: number, d: number, e: number, f: number) => number;
-    readonly __wbindgen_export: (a: number, b: number) => number;
-    readonly __wbindgen_add_to_stack_pointer: (a: number) => number;
-    readonly __wbindgen_export2: (a: number, b: number, c: number) => void;
+    readonly __wbindgen_malloc: (a: number, b: number) => number;
+    readonly __wbindgen_free: (a: number, b: number, c: number) => void;
+    readonly __wbindgen_externrefs: WebAssembly.Table;
+    readonly __externref_table_dealloc: (a: number) => void;
+    readonly __wbindgen_start: () => void;
 }
 
 export type SyncInitInput = BufferSource | WebAssembly.Module;

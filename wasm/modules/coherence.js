@@ -16,21 +16,13 @@ export class F32Array {
      * @param {number} length
      */
     constructor(length) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            wasm.f32array_new(retptr, length);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-            if (r2) {
-                throw takeObject(r1);
-            }
-            this.__wbg_ptr = r0;
-            F32ArrayFinalization.register(this, this.__wbg_ptr, this);
-            return this;
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        const ret = wasm.f32array_new(length);
+        if (ret[2]) {
+            throw takeFromExternrefTable0(ret[1]);
         }
+        this.__wbg_ptr = ret[0];
+        F32ArrayFinalization.register(this, this.__wbg_ptr, this);
+        return this;
     }
     /**
      * Where the values are; the memory may grow, and views of it must then be made anew.
@@ -59,21 +51,13 @@ export class F64Array {
      * @param {number} length
      */
     constructor(length) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            wasm.f64array_new(retptr, length);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-            if (r2) {
-                throw takeObject(r1);
-            }
-            this.__wbg_ptr = r0;
-            F64ArrayFinalization.register(this, this.__wbg_ptr, this);
-            return this;
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        const ret = wasm.f64array_new(length);
+        if (ret[2]) {
+            throw takeFromExternrefTable0(ret[1]);
         }
+        this.__wbg_ptr = ret[0];
+        F64ArrayFinalization.register(this, this.__wbg_ptr, this);
+        return this;
     }
     /**
      * Where the values are; the memory may grow, and views of it must then be made anew.
@@ -116,22 +100,14 @@ export class GoertzelBankF32 {
      * @param {number} max_values
      */
     constructor(angles, max_values) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            _assertClass(angles, F64Array);
-            wasm.goertzelbankf32_new(retptr, angles.__wbg_ptr, max_values);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-            if (r2) {
-                throw takeObject(r1);
-            }
-            this.__wbg_ptr = r0;
-            GoertzelBankF32Finalization.register(this, this.__wbg_ptr, this);
-            return this;
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        _assertClass(angles, F64Array);
+        const ret = wasm.goertzelbankf32_new(angles.__wbg_ptr, max_values);
+        if (ret[2]) {
+            throw takeFromExternrefTable0(ret[1]);
         }
+        this.__wbg_ptr = ret[0];
+        GoertzelBankF32Finalization.register(this, this.__wbg_ptr, this);
+        return this;
     }
     /**
      * @returns {number}
@@ -147,16 +123,9 @@ export class GoertzelBankF32 {
      * @param {number} length
      */
     transform(length) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            wasm.goertzelbankf32_transform(retptr, this.__wbg_ptr, length);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            if (r1) {
-                throw takeObject(r0);
-            }
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        const ret = wasm.goertzelbankf32_transform(this.__wbg_ptr, length);
+        if (ret[1]) {
+            throw takeFromExternrefTable0(ret[0]);
         }
     }
     /**
@@ -200,22 +169,14 @@ export class GoertzelBankF64 {
      * @param {number} max_values
      */
     constructor(angles, max_values) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            _assertClass(angles, F64Array);
-            wasm.goertzelbankf64_new(retptr, angles.__wbg_ptr, max_values);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-            if (r2) {
-                throw takeObject(r1);
-            }
-            this.__wbg_ptr = r0;
-            GoertzelBankF64Finalization.register(this, this.__wbg_ptr, this);
-            return this;
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        _assertClass(angles, F64Array);
+        const ret = wasm.goertzelbankf64_new(angles.__wbg_ptr, max_values);
+        if (ret[2]) {
+            throw takeFromExternrefTable0(ret[1]);
         }
+        this.__wbg_ptr = ret[0];
+        GoertzelBankF64Finalization.register(this, this.__wbg_ptr, this);
+        return this;
     }
     /**
      * @returns {number}
@@ -231,16 +192,9 @@ export class GoertzelBankF64 {
      * @param {number} length
      */
     transform(length) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            wasm.goertzelbankf64_transform(retptr, this.__wbg_ptr, length);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            if (r1) {
-                throw takeObject(r0);
-            }
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        const ret = wasm.goertzelbankf64_transform(this.__wbg_ptr, length);
+        if (ret[1]) {
+            throw takeFromExternrefTable0(ret[0]);
         }
     }
     /**
@@ -270,21 +224,13 @@ export class I32Array {
      * @param {number} length
      */
     constructor(length) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            wasm.i32array_new(retptr, length);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-            if (r2) {
-                throw takeObject(r1);
-            }
-            this.__wbg_ptr = r0;
-            I32ArrayFinalization.register(this, this.__wbg_ptr, this);
-            return this;
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        const ret = wasm.i32array_new(length);
+        if (ret[2]) {
+            throw takeFromExternrefTable0(ret[1]);
         }
+        this.__wbg_ptr = ret[0];
+        I32ArrayFinalization.register(this, this.__wbg_ptr, this);
+        return this;
     }
     /**
      * Where the values are; the memory may grow, and views of it must then be made anew.
@@ -325,16 +271,9 @@ export class LeakyBankF32 {
      * @param {number} count
      */
     advance(steps, count) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            wasm.leakybankf32_advance(retptr, this.__wbg_ptr, steps, count);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            if (r1) {
-                throw takeObject(r0);
-            }
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        const ret = wasm.leakybankf32_advance(this.__wbg_ptr, steps, count);
+        if (ret[1]) {
+            throw takeFromExternrefTable0(ret[0]);
         }
     }
     /**
@@ -352,21 +291,13 @@ export class LeakyBankF32 {
      * @param {number} tau
      */
     constructor(form, streams, max_steps, lag, omega, step, tau) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            wasm.leakybankf32_new(retptr, form, streams, max_steps, lag, omega, step, tau);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-            if (r2) {
-                throw takeObject(r1);
-            }
-            this.__wbg_ptr = r0;
-            LeakyBankF32Finalization.register(this, this.__wbg_ptr, this);
-            return this;
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        const ret = wasm.leakybankf32_new(form, streams, max_steps, lag, omega, step, tau);
+        if (ret[2]) {
+            throw takeFromExternrefTable0(ret[1]);
         }
+        this.__wbg_ptr = ret[0];
+        LeakyBankF32Finalization.register(this, this.__wbg_ptr, this);
+        return this;
     }
     /**
      * @returns {number}
@@ -427,16 +358,9 @@ export class LeakyBankF64 {
      * @param {number} count
      */
     advance(steps, count) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            wasm.leakybankf64_advance(retptr, this.__wbg_ptr, steps, count);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            if (r1) {
-                throw takeObject(r0);
-            }
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        const ret = wasm.leakybankf64_advance(this.__wbg_ptr, steps, count);
+        if (ret[1]) {
+            throw takeFromExternrefTable0(ret[0]);
         }
     }
     /**
@@ -454,21 +378,13 @@ export class LeakyBankF64 {
      * @param {number} tau
      */
     constructor(form, streams, max_steps, lag, omega, step, tau) {
-        try {
-            const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-            wasm.leakybankf64_new(retptr, form, streams, max_steps, lag, omega, step, tau);
-            var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-            var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-            var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-            if (r2) {
-                throw takeObject(r1);
-            }
-            this.__wbg_ptr = r0;
-            LeakyBankF64Finalization.register(this, this.__wbg_ptr, this);
-            return this;
-        } finally {
-            wasm.__wbindgen_add_to_stack_pointer(16);
+        const ret = wasm.leakybankf64_new(form, streams, max_steps, lag, omega, step, tau);
+        if (ret[2]) {
+            throw takeFromExternrefTable0(ret[1]);
         }
+        this.__wbg_ptr = ret[0];
+        LeakyBankF64Finalization.register(this, this.__wbg_ptr, this);
+        return this;
     }
     /**
      * @returns {number}
@@ -512,18 +428,11 @@ if (Symbol.dispose) LeakyBankF64.prototype[Symbol.dispose] = LeakyBankF64.protot
  * @param {number} length
  */
 export function breathing(times, depths, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(times, F64Array);
-        _assertClass(depths, F64Array);
-        wasm.breathing(retptr, times.__wbg_ptr, depths.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        if (r1) {
-            throw takeObject(r0);
-        }
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(times, F64Array);
+    _assertClass(depths, F64Array);
+    const ret = wasm.breathing(times.__wbg_ptr, depths.__wbg_ptr, length);
+    if (ret[1]) {
+        throw takeFromExternrefTable0(ret[0]);
     }
 }
 
@@ -546,24 +455,16 @@ export function breathing(times, depths, length) {
  * @returns {number}
  */
 export function decision(weights, re, im, length, threshold, standing, result) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(weights, F64Array);
-        _assertClass(re, I32Array);
-        _assertClass(im, I32Array);
-        _assertClass(standing, I32Array);
-        _assertClass(result, I32Array);
-        wasm.decision(retptr, weights.__wbg_ptr, re.__wbg_ptr, im.__wbg_ptr, length, threshold, standing.__wbg_ptr, result.__wbg_ptr);
-        var r0 = getDataViewMemory0().getFloat64(retptr + 8 * 0, true);
-        var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-        var r3 = getDataViewMemory0().getInt32(retptr + 4 * 3, true);
-        if (r3) {
-            throw takeObject(r2);
-        }
-        return r0;
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(weights, F64Array);
+    _assertClass(re, I32Array);
+    _assertClass(im, I32Array);
+    _assertClass(standing, I32Array);
+    _assertClass(result, I32Array);
+    const ret = wasm.decision(weights.__wbg_ptr, re.__wbg_ptr, im.__wbg_ptr, length, threshold, standing.__wbg_ptr, result.__wbg_ptr);
+    if (ret[2]) {
+        throw takeFromExternrefTable0(ret[1]);
     }
+    return ret[0];
 }
 
 /**
@@ -575,20 +476,12 @@ export function decision(weights, re, im, length, threshold, standing, result) {
  * @returns {number}
  */
 export function field_coherence(values, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(values, F64Array);
-        wasm.field_coherence(retptr, values.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getFloat64(retptr + 8 * 0, true);
-        var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-        var r3 = getDataViewMemory0().getInt32(retptr + 4 * 3, true);
-        if (r3) {
-            throw takeObject(r2);
-        }
-        return r0;
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(values, F64Array);
+    const ret = wasm.field_coherence(values.__wbg_ptr, length);
+    if (ret[2]) {
+        throw takeFromExternrefTable0(ret[1]);
     }
+    return ret[0];
 }
 
 /**
@@ -602,20 +495,13 @@ export function field_coherence(values, length) {
  * @param {I32Array} result
  */
 export function geometric_median(weights, re, im, length, result) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(weights, F64Array);
-        _assertClass(re, I32Array);
-        _assertClass(im, I32Array);
-        _assertClass(result, I32Array);
-        wasm.geometric_median(retptr, weights.__wbg_ptr, re.__wbg_ptr, im.__wbg_ptr, length, result.__wbg_ptr);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        if (r1) {
-            throw takeObject(r0);
-        }
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(weights, F64Array);
+    _assertClass(re, I32Array);
+    _assertClass(im, I32Array);
+    _assertClass(result, I32Array);
+    const ret = wasm.geometric_median(weights.__wbg_ptr, re.__wbg_ptr, im.__wbg_ptr, length, result.__wbg_ptr);
+    if (ret[1]) {
+        throw takeFromExternrefTable0(ret[0]);
     }
 }
 
@@ -630,18 +516,11 @@ export function geometric_median(weights, re, im, length, result) {
  * @param {number} length
  */
 export function golden_lattice(x, y, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(x, F64Array);
-        _assertClass(y, F64Array);
-        wasm.golden_lattice(retptr, x.__wbg_ptr, y.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        if (r1) {
-            throw takeObject(r0);
-        }
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(x, F64Array);
+    _assertClass(y, F64Array);
+    const ret = wasm.golden_lattice(x.__wbg_ptr, y.__wbg_ptr, length);
+    if (ret[1]) {
+        throw takeFromExternrefTable0(ret[0]);
     }
 }
 
@@ -656,18 +535,11 @@ export function golden_lattice(x, y, length) {
  * @param {number} length
  */
 export function harmonic_resonance(frequencies, scores, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(frequencies, F64Array);
-        _assertClass(scores, F64Array);
-        wasm.harmonic_resonance(retptr, frequencies.__wbg_ptr, scores.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        if (r1) {
-            throw takeObject(r0);
-        }
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(frequencies, F64Array);
+    _assertClass(scores, F64Array);
+    const ret = wasm.harmonic_resonance(frequencies.__wbg_ptr, scores.__wbg_ptr, length);
+    if (ret[1]) {
+        throw takeFromExternrefTable0(ret[0]);
     }
 }
 
@@ -683,21 +555,13 @@ export function harmonic_resonance(frequencies, scores, length) {
  * @returns {number}
  */
 export function phase_locking_f32(a, b, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(a, F32Array);
-        _assertClass(b, F32Array);
-        wasm.phase_locking_f32(retptr, a.__wbg_ptr, b.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getFloat64(retptr + 8 * 0, true);
-        var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-        var r3 = getDataViewMemory0().getInt32(retptr + 4 * 3, true);
-        if (r3) {
-            throw takeObject(r2);
-        }
-        return r0;
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(a, F32Array);
+    _assertClass(b, F32Array);
+    const ret = wasm.phase_locking_f32(a.__wbg_ptr, b.__wbg_ptr, length);
+    if (ret[2]) {
+        throw takeFromExternrefTable0(ret[1]);
     }
+    return ret[0];
 }
 
 /**
@@ -712,21 +576,13 @@ export function phase_locking_f32(a, b, length) {
  * @returns {number}
  */
 export function phase_locking_f64(a, b, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(a, F64Array);
-        _assertClass(b, F64Array);
-        wasm.phase_locking_f64(retptr, a.__wbg_ptr, b.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getFloat64(retptr + 8 * 0, true);
-        var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-        var r3 = getDataViewMemory0().getInt32(retptr + 4 * 3, true);
-        if (r3) {
-            throw takeObject(r2);
-        }
-        return r0;
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(a, F64Array);
+    _assertClass(b, F64Array);
+    const ret = wasm.phase_locking_f64(a.__wbg_ptr, b.__wbg_ptr, length);
+    if (ret[2]) {
+        throw takeFromExternrefTable0(ret[1]);
     }
+    return ret[0];
 }
 
 /**
@@ -743,18 +599,11 @@ export function phase_locking_f64(a, b, length) {
  * @param {F64Array} values
  */
 export function phase_locking_matrix_f32(phases, channels, length, values) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(phases, F32Array);
-        _assertClass(values, F64Array);
-        wasm.phase_locking_matrix_f32(retptr, phases.__wbg_ptr, channels, length, values.__wbg_ptr);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        if (r1) {
-            throw takeObject(r0);
-        }
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(phases, F32Array);
+    _assertClass(values, F64Array);
+    const ret = wasm.phase_locking_matrix_f32(phases.__wbg_ptr, channels, length, values.__wbg_ptr);
+    if (ret[1]) {
+        throw takeFromExternrefTable0(ret[0]);
     }
 }
 
@@ -772,18 +621,11 @@ export function phase_locking_matrix_f32(phases, channels, length, values) {
  * @param {F64Array} values
  */
 export function phase_locking_matrix_f64(phases, channels, length, values) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(phases, F64Array);
-        _assertClass(values, F64Array);
-        wasm.phase_locking_matrix_f64(retptr, phases.__wbg_ptr, channels, length, values.__wbg_ptr);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        if (r1) {
-            throw takeObject(r0);
-        }
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(phases, F64Array);
+    _assertClass(values, F64Array);
+    const ret = wasm.phase_locking_matrix_f64(phases.__wbg_ptr, channels, length, values.__wbg_ptr);
+    if (ret[1]) {
+        throw takeFromExternrefTable0(ret[0]);
     }
 }
 
@@ -800,19 +642,12 @@ export function phase_locking_matrix_f64(phases, channels, length, values) {
  * @param {number} length
  */
 export function phasors_f32(phases, re, im, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(phases, F32Array);
-        _assertClass(re, F32Array);
-        _assertClass(im, F32Array);
-        wasm.phasors_f32(retptr, phases.__wbg_ptr, re.__wbg_ptr, im.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        if (r1) {
-            throw takeObject(r0);
-        }
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(phases, F32Array);
+    _assertClass(re, F32Array);
+    _assertClass(im, F32Array);
+    const ret = wasm.phasors_f32(phases.__wbg_ptr, re.__wbg_ptr, im.__wbg_ptr, length);
+    if (ret[1]) {
+        throw takeFromExternrefTable0(ret[0]);
     }
 }
 
@@ -829,19 +664,12 @@ export function phasors_f32(phases, re, im, length) {
  * @param {number} length
  */
 export function phasors_f64(phases, re, im, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(phases, F64Array);
-        _assertClass(re, F64Array);
-        _assertClass(im, F64Array);
-        wasm.phasors_f64(retptr, phases.__wbg_ptr, re.__wbg_ptr, im.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        if (r1) {
-            throw takeObject(r0);
-        }
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(phases, F64Array);
+    _assertClass(re, F64Array);
+    _assertClass(im, F64Array);
+    const ret = wasm.phasors_f64(phases.__wbg_ptr, re.__wbg_ptr, im.__wbg_ptr, length);
+    if (ret[1]) {
+        throw takeFromExternrefTable0(ret[0]);
     }
 }
 
@@ -858,18 +686,11 @@ export function phasors_f64(phases, re, im, length) {
  * @param {number} length
  */
 export function quantise(values, quantised, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(values, F64Array);
-        _assertClass(quantised, I32Array);
-        wasm.quantise(retptr, values.__wbg_ptr, quantised.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        if (r1) {
-            throw takeObject(r0);
-        }
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(values, F64Array);
+    _assertClass(quantised, I32Array);
+    const ret = wasm.quantise(values.__wbg_ptr, quantised.__wbg_ptr, length);
+    if (ret[1]) {
+        throw takeFromExternrefTable0(ret[0]);
     }
 }
 
@@ -887,20 +708,12 @@ export function quantise(values, quantised, length) {
  * @returns {number}
  */
 export function synthesise_phases(step, start, phases, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(phases, F64Array);
-        wasm.synthesise_phases(retptr, step, start, phases.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-        if (r2) {
-            throw takeObject(r1);
-        }
-        return r0 >>> 0;
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(phases, F64Array);
+    const ret = wasm.synthesise_phases(step, start, phases.__wbg_ptr, length);
+    if (ret[2]) {
+        throw takeFromExternrefTable0(ret[1]);
     }
+    return ret[0] >>> 0;
 }
 
 /**
@@ -914,20 +727,12 @@ export function synthesise_phases(step, start, phases, length) {
  * @returns {number}
  */
 export function synthesise_tone_f32(step, start, values, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(values, F32Array);
-        wasm.synthesise_tone_f32(retptr, step, start, values.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-        if (r2) {
-            throw takeObject(r1);
-        }
-        return r0 >>> 0;
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(values, F32Array);
+    const ret = wasm.synthesise_tone_f32(step, start, values.__wbg_ptr, length);
+    if (ret[2]) {
+        throw takeFromExternrefTable0(ret[1]);
     }
+    return ret[0] >>> 0;
 }
 
 /**
@@ -941,20 +746,12 @@ export function synthesise_tone_f32(step, start, values, length) {
  * @returns {number}
  */
 export function synthesise_tone_f64(step, start, values, length) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(values, F64Array);
-        wasm.synthesise_tone_f64(retptr, step, start, values.__wbg_ptr, length);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        var r2 = getDataViewMemory0().getInt32(retptr + 4 * 2, true);
-        if (r2) {
-            throw takeObject(r1);
-        }
-        return r0 >>> 0;
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(values, F64Array);
+    const ret = wasm.synthesise_tone_f64(step, start, values.__wbg_ptr, length);
+    if (ret[2]) {
+        throw takeFromExternrefTable0(ret[1]);
     }
+    return ret[0] >>> 0;
 }
 
 /**
@@ -972,32 +769,33 @@ export function synthesise_tone_f64(step, start, values, length) {
  * @param {I32Array} result
  */
 export function weighted_sum(weights, re, im, length, result) {
-    try {
-        const retptr = wasm.__wbindgen_add_to_stack_pointer(-16);
-        _assertClass(weights, F64Array);
-        _assertClass(re, I32Array);
-        _assertClass(im, I32Array);
-        _assertClass(result, I32Array);
-        wasm.weighted_sum(retptr, weights.__wbg_ptr, re.__wbg_ptr, im.__wbg_ptr, length, result.__wbg_ptr);
-        var r0 = getDataViewMemory0().getInt32(retptr + 4 * 0, true);
-        var r1 = getDataViewMemory0().getInt32(retptr + 4 * 1, true);
-        if (r1) {
-            throw takeObject(r0);
-        }
-    } finally {
-        wasm.__wbindgen_add_to_stack_pointer(16);
+    _assertClass(weights, F64Array);
+    _assertClass(re, I32Array);
+    _assertClass(im, I32Array);
+    _assertClass(result, I32Array);
+    const ret = wasm.weighted_sum(weights.__wbg_ptr, re.__wbg_ptr, im.__wbg_ptr, length, result.__wbg_ptr);
+    if (ret[1]) {
+        throw takeFromExternrefTable0(ret[0]);
     }
 }
 function __wbg_get_imports() {
     const import0 = {
         __proto__: null,
-        __wbg___wbindgen_throw_41e9ee4f547fc59a: function(arg0, arg1) {
+        __wbg___wbindgen_throw_5fdf39e2e70b75b3: function(arg0, arg1) {
             throw new Error(getStringFromWasm0(arg0, arg1));
         },
         __wbindgen_generic_0000000000000001: function(arg0, arg1) {
             // Cast intrinsic for `Ref(String) -> Externref`.
             const ret = getStringFromWasm0(arg0, arg1);
-            return addHeapObject(ret);
+            return ret;
+        },
+        __wbindgen_init_externref_table: function() {
+            const table = wasm.__wbindgen_externrefs;
+            table.set(0, undefined);
+            table.set(1024, undefined);
+            table.set(1025, null);
+            table.set(1026, true);
+            table.set(1027, false);
         },
     };
     return {
@@ -1028,37 +826,31 @@ const LeakyBankF64Finalization = (typeof FinalizationRegistry === 'undefined')
     ? { register: () => {}, unregister: () => {} }
     : new FinalizationRegistry(ptr => wasm.__wbg_leakybankf64_free(ptr, 1));
 
-function addHeapObject(obj) {
-    if (heap_next === heap.length) heap.push(heap.length + 1);
-    const idx = heap_next;
-    heap_next = heap[idx];
-
-    heap[idx] = obj;
-    return idx;
-}
-
 function _assertClass(instance, klass) {
     if (!(instance instanceof klass)) {
         throw new Error(`expected instance of ${klass.name}`);
     }
 }
 
-function dropObject(idx) {
-    if (idx < 1028) return;
-    heap[idx] = heap_next;
-    heap_next = idx;
-}
-
-let cachedDataViewMemory0 = null;
-function getDataViewMemory0() {
-    if (cachedDataViewMemory0 === null || cachedDataViewMemory0.buffer.detached === true || (cachedDataViewMemory0.buffer.detached === undefined && cachedDataViewMemory0.buffer !== wasm.memory.buffer)) {
-        cachedDataViewMemory0 = new DataView(wasm.memory.buffer);
-    }
-    return cachedDataViewMemory0;
-}
-
 function getStringFromWasm0(ptr, len) {
-    return decodeText(ptr >>> 0, len);
+    ptr = ptr >>> 0;
+    if (len <= 12) {
+        const mem = getUint8ArrayMemory0();
+        const end = ptr + len;
+        let str = '';
+        let i = ptr;
+        for (; i + 4 <= end; i += 4) {
+            const a = mem[i], b = mem[i + 1], c = mem[i + 2], d = mem[i + 3];
+            if ((a | b | c | d) > 0x7F) break;
+            str += String.fromCharCode(a, b, c, d);
+        }
+        for (; i < end; i++) {
+            if (mem[i] > 0x7F) break;
+            str += String.fromCharCode(mem[i]);
+        }
+        if (i === end) return str;
+    }
+    return decodeText(getUint8ArrayMemory0().subarray(ptr, ptr + len));
 }
 
 let cachedUint8ArrayMemory0 = null;
@@ -1069,31 +861,24 @@ function getUint8ArrayMemory0() {
     return cachedUint8ArrayMemory0;
 }
 
-function getObject(idx) { return heap[idx]; }
-
-let heap = new Array(1024).fill(undefined);
-heap.push(undefined, null, true, false);
-
-let heap_next = heap.length;
-
-function takeObject(idx) {
-    const ret = getObject(idx);
-    dropObject(idx);
-    return ret;
+function takeFromExternrefTable0(idx) {
+    const value = wasm.__wbindgen_externrefs.get(idx);
+    wasm.__externref_table_dealloc(idx);
+    return value;
 }
 
-let cachedTextDecoder = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
+let cachedTextDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 cachedTextDecoder.decode();
 const MAX_SAFARI_DECODE_BYTES = 2146435072;
 let numBytesDecoded = 0;
-function decodeText(ptr, len) {
-    numBytesDecoded += len;
+function decodeText(bytes) {
+    numBytesDecoded += bytes.length;
     if (numBytesDecoded >= MAX_SAFARI_DECODE_BYTES) {
-        cachedTextDecoder = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
+        cachedTextDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
         cachedTextDecoder.decode();
-        numBytesDecoded = len;
+        numBytesDecoded = bytes.length;
     }
-    return cachedTextDecoder.decode(getUint8ArrayMemory0().subarray(ptr, ptr + len));
+    return cachedTextDecoder.decode(bytes);
 }
 
 let wasmModule, wasmInstance, wasm;
@@ -1101,8 +886,8 @@ function __wbg_finalize_init(instance, module) {
     wasmInstance = instance;
     wasm = instance.exports;
     wasmModule = module;
-    cachedDataViewMemory0 = null;
     cachedUint8ArrayMemory0 = null;
+    wasm.__wbindgen_start();
     return wasm;
 }
 
@@ -1165,9 +950,17 @@ function initSync(module) {
     return __wbg_finalize_init(instance, module);
 }
 
+let __wbg_init_promise;
 async function __wbg_init(module_or_path) {
     if (wasm !== undefined) return wasm;
+    if (__wbg_init_promise === undefined) {
+        __wbg_init_promise = __wbg_init_once(module_or_path);
+        __wbg_init_promise.catch(() => { __wbg_init_promise = undefined; });
+    }
+    return __wbg_init_promise;
+}
 
+async function __wbg_init_once(module_or_path) {
 
     if (module_or_path !== undefined) {
         if (Object.getPrototypeOf(module_or_path) === Object.prototype) {

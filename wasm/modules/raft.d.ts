@@ -18,7 +18,7 @@ export class RaftNode {
      *
      * Errors: E_RAFT_INPUT when it is not a start, or a log that does not hang together.
      */
-    constructor(start: Uint8Array);
+    constructor(start: Uint8Array | number[]);
 }
 
 /**
@@ -40,10 +40,13 @@ export interface InitOutput {
     readonly __wbg_raftnode_free: (a: number, b: number) => void;
     readonly effects: () => number;
     readonly raftnode_input: (a: number, b: number) => number;
-    readonly raftnode_new: (a: number, b: number, c: number) => void;
+    readonly raftnode_new: (a: number, b: number) => [number, number, number];
     readonly room: (a: number) => number;
-    readonly __wbindgen_add_to_stack_pointer: (a: number) => number;
-    readonly __wbindgen_export: (a: number, b: number) => number;
+    readonly __wbindgen_externrefs: WebAssembly.Table;
+    readonly __wbindgen_malloc: (a: number, b: number) => number;
+    readonly __wbindgen_free: (a: number, b: number, c: number) => void;
+    readonly __externref_table_dealloc: (a: number) => void;
+    readonly __wbindgen_start: () => void;
 }
 
 export type SyncInitInput = BufferSource | WebAssembly.Module;
