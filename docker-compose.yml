@@ -58,7 +58,7 @@ services:
       context: .
       dockerfile: bootstrap/Dockerfile
       args:
-        BASE: ${KAIROS_BASE:-node:24-trixie-slim}
+        BASE: ${KAIROS_BASE:-node:26-trixie-slim}
     entrypoint: [node, /kairos/bootstrap/local-mesh/volumes.ts, founders]
     user: root
     network_mode: none

@@ -2,8 +2,8 @@
 #
 #   docker build -f bootstrap/Dockerfile -t kairos-mesh .
 #
-# Any image with glibc, a Node 24 and npm is a base; bootstrap/base-image makes one without a registry.
-ARG BASE=node:24-trixie-slim
+# Any image with glibc, a Node 26 and npm is a base; bootstrap/base-image makes one without a registry.
+ARG BASE=node:26-trixie-slim
 
 FROM $BASE AS packages
 WORKDIR /kairos

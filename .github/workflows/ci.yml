@@ -29,7 +29,7 @@ jobs:
         names: [code, quick, rust, proofs, internet, containers, interop, page, package full]
     # The steps install Debian's packages as root, mount small disks, and make network namespaces and containers.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --privileged --init
       volumes:
         - /var/lib/docker
@@ -62,7 +62,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: npm install --no-audit --no-fund
       - run: .ci/tour

@@ -11,7 +11,7 @@ services:
       context: ../..
       dockerfile: bootstrap/Dockerfile
       args:
-        BASE: ${KAIROS_BASE:-node:24-trixie-slim}
+        BASE: ${KAIROS_BASE:-node:26-trixie-slim}
     # A new node takes this name.
     hostname: ${KAIROS_NAME:-kairos}
     environment:

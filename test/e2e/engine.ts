@@ -19,7 +19,7 @@ const OURS = [
   ...[PROJECT, ...LONE_PROJECTS].map((name) => `com.docker.compose.project=${name}`),
 ]
 const LOCAL_BASE = 'kairos-base'
-const OFFICIAL_BASE = 'node:24-trixie-slim'
+const OFFICIAL_BASE = 'node:26-trixie-slim'
 
 export const docker = (...args: string[]): string =>
   execFileSync('docker', args, { encoding: 'utf8', cwd: ROOT }).trim()

@@ -2,7 +2,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { COMPUTATIONS } from '../helpers/compute/computations.ts'
 
-export const PACKAGES = ['hono@4.13.19', 'itty-router@5.0.24', 'jose@6.3.1', 'date-fns@4.4.0', 'bcryptjs@3.0.2']
+export const PACKAGES = ['hono@5.0.9', 'itty-router@5.0.24', 'jose@6.3.3', 'date-fns@4.4.0', 'bcryptjs@3.0.3']
 export const TSCONFIG = { compilerOptions: { jsx: 'react-jsx', jsxImportSource: 'hono/jsx' } }
 
 function pairOf(type: string, options = {}) {

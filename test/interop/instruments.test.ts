@@ -54,7 +54,7 @@ describe('instruments of other projects', () => {
   const { signal } = new AbortController()
 
   it('a node reads the PMU of pyc37 through a change of its format', async () => {
-    const python = await installPython('pyc37==1.0.2', 'psutil==7.0.0')
+    const python = await installPython('pyc37==1.0.2', 'psutil==7.2.2')
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test,small'])
     await stage.run('one')
     const [port] = await choosePorts([0])

@@ -6,7 +6,7 @@ import { installPackages } from './npm.ts'
 describe('`kairos mcp` with the client of the MCP SDK (short)', () => {
   let stage, client
   before(async () => {
-    const { load } = await installPackages('@modelcontextprotocol/sdk@1.32.0')
+    const { load } = await installPackages('@modelcontextprotocol/sdk@1.32.3')
     const { Client } = await load('@modelcontextprotocol/sdk/client/index.js')
     const { StdioClientTransport } = await load('@modelcontextprotocol/sdk/client/stdio.js')
     stage = await Stage.open()

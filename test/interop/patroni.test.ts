@@ -16,7 +16,7 @@ const USER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {}
 /** Debian keeps PostgreSQL's servers outside the PATH. */
 const PATH = [process.env['PATH'], ...globSync('/usr/lib/postgresql/*/bin')].join(delimiter)
 const PROCESS = { ...USER, cwd: tmpdir(), env: { PATH } }
-const PATRONI = ['patroni==4.1.5', 'psycopg2-binary==2.9.11', 'python-etcd==0.4.5']
+const PATRONI = ['patroni==4.1.6', 'psycopg2-binary==2.9.13', 'python-etcd==0.4.5']
 const RIGHTS = ['--allow', 'kv.read:/service/', '--allow', 'kv.write:/service/']
 
 async function startPatroni(directory: string, name: string, etcd3: object) {

@@ -22,7 +22,7 @@ export async function makeEnvironment(python: string, folder: string, packages: 
  * @returns a function that runs a script, and parses the JSON that it prints
  */
 export async function installPython(...packages: string[]) {
-  requireProgram('python3', 'install Python 3.11 or later with its module venv')
+  requireProgram('python3', 'install Python 3.15 with its module venv')
   const folder = join(CACHE, `python-${hash('sha256', packages.join()).slice(0, 16)}`)
   const python = join(folder, 'bin', 'python')
   if (!existsSync(join(folder, 'installed'))) {

@@ -36,7 +36,7 @@ describe('kept readings in DuckDB and SciPy', function () {
   let python
 
   before(async () => {
-    python = await installPython('duckdb==2.0.1', 'numpy==2.4.6', 'scipy==1.17.1')
+    python = await installPython('duckdb==2.0.1', 'numpy==2.6.0', 'scipy==1.18.1')
     stage = await Stage.open()
     await stage.did('one', ['init', '--name', 'one', '--profile', 'test'])
     await stage.run('one')

@@ -23,7 +23,7 @@ export default { async fetch(request) {
 
 /** Serves a script with Cloudflare's runtime on loopback. It has `env.KV`, and the files beside it as `env.ASSETS`. */
 export async function startWorkerd(file: string) {
-  const { load } = await installPackages('workerd@1.20261211.1')
+  const { load } = await installPackages('workerd@1.20270101.1')
   const { default: exported } = await load('workerd')
   const port = await freePort()
   await build({

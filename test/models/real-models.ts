@@ -49,7 +49,7 @@ export async function startPair(stage: Stage) {
 /** @returns a `node_modules` with the optional packages */
 export async function onnxPackages(): Promise<string> {
   return join(
-    (await installPackages('onnxruntime-node@1.30.0', '@huggingface/tokenizers@0.2.0')).folder,
+    (await installPackages('onnxruntime-node@1.31.1', '@huggingface/tokenizers@0.3.0')).folder,
     'node_modules',
   )
 }

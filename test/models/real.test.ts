@@ -30,7 +30,7 @@ describe('real models through the official openai client', function () {
     await bundle()
     stage = await Stage.open()
     pair = await startPair(stage)
-    const { default: OpenAI } = await (await installPackages('openai@7.79.0')).load('openai')
+    const { default: OpenAI } = await (await installPackages('openai@7.83.0')).load('openai')
     openai = new OpenAI({ baseURL: pair.url, apiKey: pair.token, maxRetries: 0 })
   })
   after(() => stage?.close())

@@ -59,7 +59,7 @@ describe('a real Piper voice', function () {
     stage = await Stage.open()
     pair = await startPair(stage)
     const { pipeline } = await (
-      await installPackages('@huggingface/transformers@4.3.2')
+      await installPackages('@huggingface/transformers@4.4.0')
     ).load('@huggingface/transformers')
     const whisper = await pipeline('automatic-speech-recognition', 'Xenova/whisper-tiny', { dtype: 'fp32' })
     hear = async (wav) => {
@@ -84,7 +84,7 @@ describe('a real Piper voice', function () {
   })
 
   it('speaks for the official openai client', async () => {
-    const { default: OpenAI } = await (await installPackages('openai@7.79.0')).load('openai')
+    const { default: OpenAI } = await (await installPackages('openai@7.83.0')).load('openai')
     const { speech } = new OpenAI({ baseURL: pair.url, apiKey: pair.token, maxRetries: 0 }).audio
     const request = { model: 'voice', voice: 'alloy', input: 'The weather is lovely today.' }
     expect(await hear(Buffer.from(await (await speech.create(request)).arrayBuffer()))).to.match(/lovely today/)

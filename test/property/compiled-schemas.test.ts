@@ -165,7 +165,7 @@ describe('a member that has compiled the schema of commands, and one that has no
   const [compiled, uncompiled] = [usedCodec({ jitless: false }), usedCodec({ jitless: true })]
 
   for (const definition of DEFINITIONS.filter((_, at) => !IS_SAMPLE || at % 10 === 0))
-    it(`decode or refuse ${definition.type} alike, whatever is changed in it`, () => {
+    it(`decode or refuse ${definition.type} alike, whatever is changed in it`, async () => {
       const sample = sampleOf(definition)
       for (const codec of [compiled, uncompiled]) deepStrictEqual(codec.decode(encode(sample)), sample)
       const isSame = (changes: Edit[]): void => {
@@ -174,6 +174,6 @@ describe('a member that has compiled the schema of commands, and one that has no
       }
       for (const change of resizings(sample, definition)) isSame([change])
       const edits = fc.array(edit, { minLength: 1, maxLength: 2 })
-      fc.assert(fc.property(edits, isSame), { seed: SEED, numRuns: rounds(8 * pathsIn(sample).length) })
+      await fc.assert(fc.property(edits, isSame), { seed: SEED, numRuns: rounds(8 * pathsIn(sample).length) })
     })
 })

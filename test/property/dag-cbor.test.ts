@@ -35,9 +35,9 @@ const value = fc.letrec((tie) => ({
 })).any
 
 describe('dag-cbor', () => {
-  it('has the bytes of the library, or its error', () => {
+  it('has the bytes of the library, or its error', async () => {
     const isSame = (one: unknown) => void expect(outcome(encode, one)).to.equal(outcome(dagCbor.encode, one))
-    fc.assert(fc.property(value, isSame), { seed: SEED, numRuns: rounds(2_000) })
+    await fc.assert(fc.property(value, isSame), { seed: SEED, numRuns: rounds(2_000) })
   })
 
   it('goes on after what could not be encoded, and gives bytes that are nobody else’s', () => {
@@ -76,7 +76,7 @@ describe('dag-cbor, decoded without the library', () => {
   const encoded = value.map((one) => outcome(encode, one)).filter((hex) => /^[0-9a-f]+$/.test(hex))
   const edits = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 })
 
-  it('is what the library makes of it, also where bytes were changed', () => {
+  it('is what the library makes of it, also where bytes were changed', async () => {
     let decoded = 0
     const isSame = (hex: string, changes: [number, number][]): void => {
       const bytes = Buffer.from(hex, 'hex')
@@ -86,7 +86,7 @@ describe('dag-cbor, decoded without the library', () => {
       decoded += 1
       deepStrictEqual(ours, dagCbor.decode(bytes))
     }
-    fc.assert(fc.property(encoded, edits, isSame), { seed: SEED, numRuns: rounds(4_000) })
+    await fc.assert(fc.property(encoded, edits, isSame), { seed: SEED, numRuns: rounds(4_000) })
     expect(decoded).to.be.above(IS_SAMPLE ? 100 : 1_000)
   })
 

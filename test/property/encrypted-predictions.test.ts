@@ -31,7 +31,7 @@ describe('encrypted predictions', () => {
     return encryptedScores(scheme, examplesOf(rows), { classes, maxRowNorm: maxRowNormOf(model) }, exchange)
   }
 
-  it('give every row and class one block, for every shape', () => {
+  it('give every row and class one block, for every shape', async () => {
     const shapes = fc.property(
       fc.integer({ min: 2, max: 4097 }),
       fc.integer({ min: 2, max: 1000 }),
@@ -43,12 +43,12 @@ describe('encrypted predictions', () => {
         expect(Math.max(...blocks.map(({ start }) => start + width))).to.be.below(SLOTS)
       },
     )
-    fc.assert(shapes, { seed: SEED, numRuns: rounds(50) })
+    await fc.assert(shapes, { seed: SEED, numRuns: rounds(50) })
   })
 
   inFull.it('equal the plain scores', async () => {
     const sizes = [fc.integer({ min: 2, max: 4097 }), fc.integer({ min: 2, max: 4 }), fc.nat(1000)] as const
-    const agreement = fc.asyncProperty(...sizes, async (width, classes, phase) => {
+    const agreement = fc.property(...sizes, async (width, classes, phase) => {
       const wave = (length, from) => Array.from({ length }, (_, at) => Math.sin(from + at * at) / 4)
       const [model, rows] = [modelOf(classes, wave(width * classes, phase)), [wave(width, 1), wave(width, 2)]]
       const scores = await scoresOf(model, rows)

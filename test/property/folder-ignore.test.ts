@@ -70,7 +70,7 @@ describe('ignore rules beside git check-ignore', () => {
   })
   after(() => rmSync(cwd, { recursive: true }))
 
-  it('ignore the same names in ASCII', () => {
+  it('ignore the same names in ASCII', async () => {
     const agrees = (lines: string[]) => {
       writeFileSync(join(cwd, '.gitignore'), lines.join('\n'))
       const git = spawnSync('git', ['check-ignore', '--no-index', '--stdin', '-z'], {
@@ -85,6 +85,6 @@ describe('ignore rules beside git check-ignore', () => {
       const isAscii = (path: string) => !path.includes('\u00E9')
       assert.deepEqual(ignored.filter(isAscii), expected.filter(isAscii))
     }
-    fc.assert(fc.property(rules, agrees), { numRuns: rounds(150, 8) })
+    await fc.assert(fc.property(rules, agrees), { numRuns: rounds(150, 8) })
   })
 })

@@ -213,7 +213,7 @@ async function installOwnSnapshot(cell) {
 
 describe('keys, against a model of etcd', () => {
   it('gives the same answers, revisions and watch events, with shared and retried commands, hidden keys and snapshots', async () => {
-    const property = fc.asyncProperty(steps, fc.record(keys), setting, async (calls, watched, setting) => {
+    const property = fc.property(steps, fc.record(keys), setting, async (calls, watched, setting) => {
       const [cell, model] = [Object.assign(new KvCell(setting), setting), new Model()]
       const watch = (request) => cell.store.watch({ ...request, prevKv: true }, new AbortController().signal)
       const live = watch(watched)

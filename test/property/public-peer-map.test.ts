@@ -28,7 +28,7 @@ async function expectClosest(servers, keys) {
 describe('the map of DHT servers', () => {
   it('gives each key exactly its 20 closest servers, in a DHT of any size', () =>
     fc.assert(
-      fc.asyncProperty(fc.oneof(fc.nat(45), fc.nat(3000)), fc.nat(), async (size, seed) => {
+      fc.property(fc.oneof(fc.nat(45), fc.nat(3000)), fc.nat(), async (size, seed) => {
         expect(await expectClosest(makeServers(size + 1, seed), makeKeys(150))).to.be.at.most(6 + size / 8)
       }),
       { numRuns: rounds(12), examples: [18, 19, 20].map((size) => [size, 0]) },

@@ -47,7 +47,7 @@ const edited = (valid: string) =>
     .map(([at, cut, added]) => valid.slice(0, at) + added + valid.slice(at + cut))
 
 describe('a capability token', () => {
-  it('allows exactly what every one of its blocks allows, so narrowing never adds a right', () => {
+  it('allows exactly what every one of its blocks allows, so narrowing never adds a right', async () => {
     const blocks = fc.array(fc.record({ only: rights, expires: time }, { requiredKeys: [] }), { maxLength: 3 })
     const property = fc.property(rights, blocks, fc.array(right, { minLength: 20 }), (issued, blocks, calls) => {
       const grant = readToken(blocks.reduce(narrowToken, mint(issued).token))
@@ -58,10 +58,10 @@ describe('a capability token', () => {
       }
       expect(grant.expires).to.equal(Math.min(EXPIRES, ...blocks.map(({ expires = Infinity }) => expires)))
     })
-    check(property, 40)
+    await check(property, 40)
   })
 
-  it('is refused, or means the same, after any change of its bytes', () => {
+  it('is refused, or means the same, after any change of its bytes', async () => {
     const token = narrowToken(mint(parseRights(['kv.read'])).token, { only: parseRights(['kv.read:a']) })
     const [bytes, grant] = [Buffer.from(token, 'base64url'), readToken(token)]
     const property = fc.property(fc.nat(bytes.length - 1), fc.nat(255), fc.nat(2), (at, byte, cut) => {
@@ -72,10 +72,10 @@ describe('a capability token', () => {
         ) ?? grant,
       ).to.deep.equal(grant)
     })
-    check(property, 200)
+    await check(property, 200)
   })
 
-  it('gains nothing from any text in a later block', () => {
+  it('gains nothing from any text in a later block', async () => {
     const first = `key("ed25519/${'0'.repeat(64)}");\ntoken("0123456789abcdef", "shop");\nright("kv.read", hex:61);\ncheck if time($t), $t <= 2030-01-01T00:00:00Z;`
     const issued = readBlocks([first])
     const property = fc.property(
@@ -86,7 +86,7 @@ describe('a capability token', () => {
         expect(rights.every(({ action, prefix }) => covers(issued.rights, action, prefix))).to.equal(true)
       },
     )
-    check(property, 1000)
+    await check(property, 1000)
   })
 
   it('is refused with Datalog outside the grammar, or with a key that did not sign it', () => {
@@ -134,11 +134,11 @@ describe('a capability token', () => {
 })
 
 describe('rights', () => {
-  it('are parsed from their own text, or refused', () => {
+  it('are parsed from their own text, or refused', async () => {
     const property = fc.property(edited('kv.read:shop/'), (given) => {
       expect(parsed('E_INVALID_INPUT', () => rightText(parseRights([given])[0])) ?? given).to.equal(given)
     })
-    check(property, 1000)
+    await check(property, 1000)
   })
 
   it('can be granted only by a caller that holds them under the policy', () => {
@@ -172,7 +172,7 @@ describe('a policy', () => {
     expect(policyOf(when('9223372036854775807 + 1 < 0')).forbidding('shop', 'kv.read', 'a')).to.include('rule 1')
   })
 
-  inFull.it('is accepted, or refused with a line, after any edit', () => {
+  inFull.it('is accepted, or refused with a line, after any edit', async () => {
     const property = fc.property(edited(RULE), (given) => {
       const error = (() => {
         try {
@@ -183,7 +183,7 @@ describe('a policy', () => {
       })()
       if (error !== undefined) expect(`${error.code} ${error.message}`).to.match(/^E_POLICY_INVALID line \d+: /)
     })
-    check(property, 150)
+    await check(property, 150)
   })
 
   it('applies a rule on a collective to its members, however the rule compares them', () => {
@@ -230,7 +230,7 @@ describe('a policy', () => {
 })
 
 describe('a secret that is sealed for a cell', () => {
-  it('opens only with the cell’s secret, and for its own purpose', () => {
+  it('opens only with the cell’s secret, and for its own purpose', async () => {
     const [ours, theirs] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)]
     const property = fc.property(fc.string({ maxLength: 2000 }), fc.uint8Array(), (purpose, secret) => {
       const box = sealFor(ours, purpose, secret)
@@ -238,6 +238,6 @@ describe('a secret that is sealed for a cell', () => {
       expect(() => unsealFor(ours, `${purpose}!`, box)).to.throw()
       expect(() => unsealFor(theirs, purpose, box)).to.throw()
     })
-    check(property, 20)
+    await check(property, 20)
   })
 })

@@ -12,7 +12,7 @@ describe('requests to a witness, from whoever can reach it', () => {
       cut: fc.nat(3),
       put: fc.constantFrom('', '\n', '0', ' ', 'é', '\0'),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(edit, { minLength: 1, maxLength: 4 }), (edits) => {
         const text = edits.reduce((all, { at, cut, put }) => all.slice(0, at) + put + all.slice(at + cut), request)
         const parsed = parseAddCheckpoint(text)

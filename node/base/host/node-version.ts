@@ -1,6 +1,6 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
-/** libp2p needs this version. `node/bin.js` names it too, because an old Node must be able to read that file alone. */
+/** libp2p needs this version, and `kairos update` brings no newer one. `node/bin.js` names it too, because an old Node must be able to read that file alone. */
 export const OLDEST_NODE = [22, 19] as const
 
 /** @throws {CodedError} E_NODE_VERSION if this version of Node cannot run a node */

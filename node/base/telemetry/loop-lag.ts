@@ -1,4 +1,4 @@
-import { monitorEventLoopDelay, type IntervalHistogram } from 'node:perf_hooks'
+import { monitorEventLoopDelay, type ELDHistogram } from 'node:perf_hooks'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Gauge, type Registry } from 'prom-client'
 
@@ -6,7 +6,7 @@ const RESOLUTION_MS = 10
 /** Sampling ends when nobody has scraped for this long. */
 const UNSCRAPED_MS = 600_000
 
-const STATISTICS: Record<string, [help: string, read: (delays: IntervalHistogram) => number]> = {
+const STATISTICS: Record<string, [help: string, read: (delays: ELDHistogram) => number]> = {
   min: ['The least', ({ min }) => min],
   max: ['The greatest', ({ max }) => max],
   mean: ['The mean', ({ mean }) => mean],

@@ -7,7 +7,7 @@ import { shellWord } from '../../base/cli/text.ts'
 
 export type Library = Pick<typeof NodeDataChannel, 'PeerConnection'>
 
-const VERSION = '0.33.4'
+const VERSION = '0.33.7'
 
 /**
  * Only the node's directory counts. Helia brings a copy with the binary of the system that built the package, and members

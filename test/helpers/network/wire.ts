@@ -96,7 +96,7 @@ export class Wire {
       if (from.destroyed) return void to.destroy()
       // TCP sends all bytes that have waited together. `read` emits them as one chunk, whereas `resume` would emit each
       // write separately, and the wire would carry only five writes a second.
-      if (this.#faultOf(pair.callerPid) === 'loss') from.read()
+      if (this.#faultOf(pair.callerPid) === 'loss') from.read(from.readableLength)
       this.#flow(pair)
     }, lateness(bytes.byteLength))
   }

@@ -142,7 +142,7 @@ for (const engine of ['simd', 'plain'] as const) {
           expect(kernels.faults).to.equal(faults.length)
         }
         // One at least traps, whatever chance brings.
-        await fc.assert(fc.asyncProperty(moment, held), { numRuns: rounds(10), examples: [[[0, 0]]] })
+        await fc.assert(fc.property(moment, held), { numRuns: rounds(10), examples: [[[0, 0]]] })
         expect(trapped).to.be.greaterThan(0)
       })
     }

@@ -66,23 +66,23 @@ describe('admission: tampering', () => {
     const bytes = certificateCodec.encode(await certify(m, m.alpha, node, { rights: ['issue'], expires: NOW + 1 }))
     const check = (each: Uint8Array) => checkChain(m.genesis, [certificateCodec.decode(each)], node.peerId, NOW)
     expect(check(bytes).peerId).to.equal(node.id)
-    fc.assert(
+    await fc.assert(
       fc.property(change(bytes.length), (each) => refuses(() => check(changed(bytes, each)))),
       RUNS,
     )
   })
 
-  it('refuses the bytes of a ticket with any one byte changed', () => {
+  it('refuses the bytes of a ticket with any one byte changed', async () => {
     const bytes = ticketCodec.encode(parseTicket(ticketText))
-    fc.assert(
+    await fc.assert(
       fc.property(change(bytes.length), (each) => refuses(() => decodeTicket(changed(bytes, each)))),
       RUNS,
     )
   })
 
-  it('refuses the text of a ticket with any one character changed', () => {
+  it('refuses the text of a ticket with any one character changed', async () => {
     const character = fc.integer({ min: 0x21, max: 0x7e }).map((code) => String.fromCharCode(code))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(ticketText.length - 1), character, (at, other) => {
         fc.pre(other !== ticketText[at])
         return refuses(() => parseTicket(ticketText.slice(0, at) + other + ticketText.slice(at + 1)))
@@ -91,8 +91,8 @@ describe('admission: tampering', () => {
     )
   })
 
-  inFull.it('throws nothing but coded errors at garbage', () => {
-    fc.assert(
+  inFull.it('throws nothing but coded errors at garbage', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 512 }), fc.string(), fc.json(), (bytes, text, json) => {
         // A few bytes may be a value, such as a chain without certificates.
         for (const codec of admissionCodecs) refuses(() => codec.decode(bytes))
@@ -110,7 +110,7 @@ describe('admission: tampering', () => {
   inFull.it('writes a genesis that survives text, or refuses it, whatever the weights', async () => {
     const people = await Promise.all(Array.from({ length: 6 }, () => identity()))
     const weights = fc.array(fc.integer({ min: 1, max: 1000 }), { minLength: 1, maxLength: 6 })
-    fc.assert(
+    await fc.assert(
       fc.property(weights, fc.double({ min: 1e-9, max: 1e9, noNaN: true }), (values, omega) => {
         const founders = values.map((_, i) => founderEntry(people[i]!, `cell-${i}`))
         const operators = Object.fromEntries(values.map((weight, i) => [`cell-${i}`, { weight }]))

@@ -125,24 +125,27 @@ function replay(
 }
 
 describe('histories of 1000 commands', () => {
-  inFull.it('end in one root and in the same results, however they are cut into batches, and across restarts', () => {
-    fc.assert(
-      fc.property(history, cuts, (history, cuts) => {
-        const whole = replay(history, [1000])
-        const cut = replay(history, cuts)
-        const restarted = replay(history, cuts, ({ tree }) => stateOf(fromSorted(entriesOf(tree))))
-        expect(root(cut.state.tree).toString()).to.equal(root(whole.state.tree).toString())
-        expect(root(restarted.state.tree).toString()).to.equal(root(whole.state.tree).toString())
-        expect(attestedRoot(cut.state)).to.deep.equal(attestedRoot(whole.state))
-        expect(cut.results).to.deep.equal(whole.results)
-        expect(restarted.results).to.deep.equal(whole.results)
-      }),
-      { numRuns: rounds(1) },
-    )
-  })
+  inFull.it(
+    'end in one root and in the same results, however they are cut into batches, and across restarts',
+    async () => {
+      await fc.assert(
+        fc.property(history, cuts, (history, cuts) => {
+          const whole = replay(history, [1000])
+          const cut = replay(history, cuts)
+          const restarted = replay(history, cuts, ({ tree }) => stateOf(fromSorted(entriesOf(tree))))
+          expect(root(cut.state.tree).toString()).to.equal(root(whole.state.tree).toString())
+          expect(root(restarted.state.tree).toString()).to.equal(root(whole.state.tree).toString())
+          expect(attestedRoot(cut.state)).to.deep.equal(attestedRoot(whole.state))
+          expect(cut.results).to.deep.equal(whole.results)
+          expect(restarted.results).to.deep.equal(whole.results)
+        }),
+        { numRuns: rounds(1) },
+      )
+    },
+  )
 
-  inFull.it('leave on a disk that follows the changes exactly what the tree holds', () => {
-    fc.assert(
+  inFull.it('leave on a disk that follows the changes exactly what the tree holds', async () => {
+    await fc.assert(
       fc.property(history, cuts, (history, cuts) => {
         const { state, disk } = replay(history, cuts)
         expect(root(fromSorted(disk)).equals(root(state.tree))).to.equal(true)
@@ -151,11 +154,11 @@ describe('histories of 1000 commands', () => {
     )
   })
 
-  it('with bytes changed at will are refused by a code or applied, and never break the machine', () => {
+  it('with bytes changed at will are refused by a code or applied, and never break the machine', async () => {
     const codes = ['E_COMMAND_MALFORMED', 'E_COMMAND_VERSION', 'E_COMMAND_STALE', 'E_COMMAND_ID']
     const flips = fc.array(fc.record({ at: fc.nat(), value: fc.nat(255) }), { minLength: 1, maxLength: 4 })
     const { state } = replay([], [1])
-    fc.assert(
+    await fc.assert(
       fc.property(data, flips, (data, flips) => {
         const changed = flips.reduce(
           (bytes, { at, value }) => bytes.with(at % bytes.length, value),
@@ -172,8 +175,8 @@ describe('histories of 1000 commands', () => {
     )
   })
 
-  inFull.it('never give a raft id twice, keep names unique, and apply no command twice', () => {
-    fc.assert(
+  inFull.it('never give a raft id twice, keep names unique, and apply no command twice', async () => {
+    await fc.assert(
       fc.property(history, (history) => {
         const { state, results } = replay(history, [64])
         const holders = new Map<number, string>()

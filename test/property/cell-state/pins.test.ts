@@ -89,8 +89,8 @@ function checkCopies(replica: Replica, cid: string, isSet: boolean): void {
 }
 
 describe('pins under random commands', () => {
-  it('have never more copies than max nor fewer than min when they are accepted, and nothing changes when not', () => {
-    fc.assert(
+  it('have never more copies than max nor fewer than min when they are accepted, and nothing changes when not', async () => {
+    await fc.assert(
       fc.property(history, (history) => {
         const replica = cellOf('ABC')
         for (const { body, time } of history) {
@@ -112,8 +112,8 @@ describe('pins under random commands', () => {
     )
   })
 
-  it('name the pin that was refused, and the shortfall with it', () => {
-    fc.assert(
+  it('name the pin that was refused, and the shortfall with it', async () => {
+    await fc.assert(
       fc.property(fc.array(spec, { minLength: 1, maxLength: 32 }), (specs) => {
         const replica = cellOf('ABC')
         const isShort = ({ min = 1 }: Partial<PinSpec>) => min > 3
@@ -127,7 +127,7 @@ describe('pins under random commands', () => {
     )
   })
 
-  it('give one root in whatever order a batch names them, where all says who is to hold them', () => {
+  it('give one root in whatever order a batch names them, where all says who is to hold them', async () => {
     const named = fc.shuffledSubarray([...NAMES], { minLength: 2, maxLength: 2 })
     const all = fc.uniqueArray(fc.record({ number: fc.nat(99), named, everywhere: fc.boolean() }), {
       selector: ({ number }) => number,
@@ -135,7 +135,7 @@ describe('pins under random commands', () => {
       maxLength: 32,
     })
     const shuffled = all.chain((all) => fc.tuple(fc.constant(all), fc.shuffledSubarray(all, { minLength: all.length })))
-    fc.assert(
+    await fc.assert(
       fc.property(shuffled, (orders) => {
         const [one, other] = orders.map((all) => {
           const replica = cellOf(NAMES)
@@ -153,8 +153,8 @@ describe('pins under random commands', () => {
     )
   })
 
-  it('are the same on two replicas, whatever each of them was asked in between', () => {
-    fc.assert(
+  it('are the same on two replicas, whatever each of them was asked in between', async () => {
+    await fc.assert(
       fc.property(history, (history) => {
         const [one, other] = [cellOf('ABC'), cellOf('ABC')]
         for (const [at, { body, time }] of history.entries()) {

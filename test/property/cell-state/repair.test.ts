@@ -56,12 +56,12 @@ function seenOf(world: PinWorld, { cid, allocations }: AgreedPin): number {
 }
 
 describe('repair', () => {
-  it('moves nothing while members flap within the grace period', () => {
+  it('moves nothing while members flap within the grace period', async () => {
     const flaps = fc.array(fc.record({ name, forMs: fc.integer({ min: 1, max: GRACE_MS - 1 }) }), {
       minLength: 100,
       maxLength: 100,
     })
-    fc.assert(
+    await fc.assert(
       fc.property(flaps, replication, domains, (flaps, replication, domains) => {
         const world = new PinWorld(NAMES, domains, GRACE_MS).pinAll(20, replication)
         for (const { name, forMs } of flaps) {
@@ -76,8 +76,8 @@ describe('repair', () => {
     )
   })
 
-  it('comes to an end with what each pin must have, whatever has happened, and is refused no move', () => {
-    fc.assert(
+  it('comes to an end with what each pin must have, whatever has happened, and is refused no move', async () => {
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 25 }), replication, domains, (events, replication, domains) => {
         const world = new PinWorld(NAMES, domains).pinAll(12, replication)
         for (const each of events) {
@@ -91,8 +91,8 @@ describe('repair', () => {
     )
   })
 
-  it('of many pins at once never gives up the last copy that is seen whole', () => {
-    fc.assert(
+  it('of many pins at once never gives up the last copy that is seen whole', async () => {
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 25 }), replication, (events, replication) => {
         const world = new PinWorld(NAMES).pinAll(12, replication)
         for (const each of events.filter(({ kind }) => kind !== 'bad' && kind !== 'remove')) {

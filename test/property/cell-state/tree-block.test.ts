@@ -23,8 +23,8 @@ const plain = ({ layer, keys, values, links }: NodeBlock) => ({
 })
 
 describe('the block of a node of the state tree', () => {
-  it('is the dag-cbor of layer, keys, values and links, and gives them back', () => {
-    fc.assert(
+  it('is the dag-cbor of layer, keys, values and links, and gives them back', async () => {
+    await fc.assert(
       fc.property(node, (node) => {
         const { layer, keys, values, links } = node
         const block = encodeNode(node)
@@ -42,7 +42,7 @@ describe('the block of a node of the state tree', () => {
     expect(plain(decodeNode(encodeNode(node)))).to.deep.equal(plain(node))
   })
 
-  it('has one form: bytes that are another, or none, are refused by a RangeError', () => {
+  it('has one form: bytes that are another, or none, are refused by a RangeError', async () => {
     const small = fc.record({
       layer: fc.nat(30),
       keys: fc.array(fc.constantFrom('a', 'key/with/a/length/of/more/than/24'), { maxLength: 3 }),
@@ -51,7 +51,7 @@ describe('the block of a node of the state tree', () => {
     })
     const change = fc.record({ at: fc.nat(), byte: fc.nat(255), cut: fc.nat(3), more: fc.uint8Array({ maxLength: 2 }) })
     let taken = 0
-    fc.assert(
+    await fc.assert(
       fc.property(small, change, (node, { at, byte, cut, more }) => {
         const block = encodeNode(node)
         const changed = Uint8Array.from([

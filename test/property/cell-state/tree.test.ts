@@ -37,8 +37,8 @@ function modelOf(edits: readonly Edit[]): [string, Uint8Array][] {
 }
 
 describe('state tree under random edits', () => {
-  it('holds what a map holds, in order', () => {
-    fc.assert(
+  it('holds what a map holds, in order', async () => {
+    await fc.assert(
       fc.property(edits, key, (edits, start) => {
         const tree = edits.reduce(apply, EMPTY)
         const model = modelOf(edits)
@@ -52,9 +52,9 @@ describe('state tree under random edits', () => {
     )
   })
 
-  it('has the root of its content, whatever led there', () => {
-    fc.assert(
-      fc.property(edits, fc.infiniteStream(fc.nat()), (edits, numbers) => {
+  it('has the root of its content, whatever led there', async () => {
+    await fc.assert(
+      fc.property(edits, fc.iterator(fc.nat(), { minLength: Infinity }), (edits, numbers) => {
         const model = modelOf(edits)
         const shuffled = model.map((entry) => [numbers.next().value as number, entry] as const)
         shuffled.sort(([a], [b]) => a - b)
@@ -69,7 +69,7 @@ describe('state tree under random edits', () => {
 
   it('comes back whole from its blocks, and goes on from there as before', async () => {
     await fc.assert(
-      fc.asyncProperty(edits, edits, async (first, second) => {
+      fc.property(edits, edits, async (first, second) => {
         const tree = first.reduce(apply, EMPTY)
         const store = new Map([...blocks(tree)].map(({ cid, bytes }) => [cid.toString(), bytes]))
         const again = await load(root(tree), async (cid) => store.get(cid.toString())!)
@@ -80,13 +80,13 @@ describe('state tree under random edits', () => {
     )
   })
 
-  inFull.it('makes new blocks only on the way to what has changed', () => {
+  inFull.it('makes new blocks only on the way to what has changed', async () => {
     const base = fromSorted(
       Array.from({ length: 20_000 }, (_, at) => [`n/${at + 100_000}`, new Uint8Array(8)] as const),
     )
     const known = new Set([...blocks(base)].map(({ cid }) => cid.toString()))
     const place = fc.nat(19_999).map((at) => `n/${at + 100_000}`)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.record({ key: place, value: fc.option(value) }), { maxLength: 5 }), (edits) => {
         const fresh = [...blocks(edits.reduce(apply, base), (cid) => known.has(cid.toString()))]
         // A path, and where a key of a high layer goes, the seam below it.

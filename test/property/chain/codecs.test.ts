@@ -28,9 +28,9 @@ function mutated(sample: Uint8Array, edits: { kind: string; at: number; value: n
 
 describe('epoch: codecs, mutated', () => {
   for (const [name, { codec, value }] of Object.entries(epochSamples())) {
-    it(`${name}: ${MUTATIONS} mutations give the one form of a value, or a coded refusal`, () => {
+    it(`${name}: ${MUTATIONS} mutations give the one form of a value, or a coded refusal`, async () => {
       const sample = codec.encode(value as never)
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(edit, { minLength: 1, maxLength: 4 }), (edits) => {
           const bytes = mutated(sample, edits)
           let decoded: unknown

@@ -31,7 +31,7 @@ function tOf({ degrees, magnitude }): [number, number] {
 
 describe('late and lost reports', () => {
   /** @returns the number of scenes that are not phase-locked, and that some subset of their reports calls phase-locked */
-  function forgedLocks(version: 1 | 2): number {
+  async function forgedLocks(version: 1 | 2): Promise<number> {
     const mesh = new TestMesh(SIZES, {}, version)
     const keys = keysOf(mesh.nodes)
     const isForged = ({ sites, weights, rhythm }): boolean => {
@@ -52,18 +52,18 @@ describe('late and lost reports', () => {
         ).decision.collapsed
       return !isCollapsed(2 ** NODES - 1) && Array.from({ length: 2 ** NODES }, (_, mask) => mask).some(isCollapsed)
     }
-    return fc.sample(scene, { seed: SEED, numRuns: version === 2 ? 200 : 20 }).filter(isForged).length
+    return (await fc.sample(scene, { seed: SEED, numRuns: version === 2 ? 200 : 20 })).filter(isForged).length
   }
 
-  inFull.it('no subset of the reports phase-locks a mesh that all of them leave unlocked', () => {
-    expect(forgedLocks(2)).to.equal(0)
+  inFull.it('no subset of the reports phase-locks a mesh that all of them leave unlocked', async () => {
+    expect(await forgedLocks(2)).to.equal(0)
   })
 
-  it('the same search finds such subsets under the earlier arithmetic', () => {
-    expect(forgedLocks(1)).to.be.above(0)
+  it('the same search finds such subsets under the earlier arithmetic', async () => {
+    expect(await forgedLocks(1)).to.be.above(0)
   })
 
-  it('no schedule of arrivals at the validators gets a phase lock signed for sites that are 120° apart', () => {
+  it('no schedule of arrivals at the validators gets a phase lock signed for sites that are 120° apart', async () => {
     const arrivals = fc.array(fc.array(fc.nat(7), { minLength: 4, maxLength: 4 }), { minLength: 4, maxLength: 4 })
     const property = fc.property(arrivals, (epochs) => {
       const mesh = new TestMesh({ alpha: 4 }, {}, 2)
@@ -80,6 +80,6 @@ describe('late and lost reports', () => {
         late = reports
       }
     })
-    fc.assert(property, { seed: SEED, numRuns: rounds(10) })
+    await fc.assert(property, { seed: SEED, numRuns: rounds(10) })
   })
 })

@@ -72,8 +72,8 @@ function quorum(mesh: TestMesh, { pick }: Step): TestNode[] {
 }
 
 describe('epoch: the chain', () => {
-  inFull.it(`has every node at the same state, byte for byte, after ${BLOCKS} random epochs`, () => {
-    fc.assert(
+  inFull.it(`has every node at the same state, byte for byte, after ${BLOCKS} random epochs`, async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: BLOCKS, maxLength: BLOCKS }), (steps) => {
         const mesh = new TestMesh({ a: 2, b: 1, c: 1, d: 1 })
         pool(mesh)

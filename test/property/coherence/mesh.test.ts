@@ -24,8 +24,8 @@ const weightOf = (reports: WeightedReport[]) => reports.reduce((sum, { weight })
 const GRAIN = 4 / Q30_ONE
 
 describe('coherence P7, P8, P11: the mesh', () => {
-  it('P7 |T_global| ≤ 1, and liars of weight β move it by at most 2β', () => {
-    fc.assert(
+  it('P7 |T_global| ≤ 1, and liars of weight β move it by at most 2β', async () => {
+    await fc.assert(
       fc.property(meshOf(insideDisc), meshOf(insideDisc, 4), (honest, lies) => {
         const liars = Math.min(lies.length, honest.length)
         const told = honest.map((row, k) => (k < liars ? { ...row, t: lies[k]!.t } : row))
@@ -45,10 +45,10 @@ describe('coherence P7, P8, P11: the mesh', () => {
     expect([blocked(126) >= 0.95, blocked(127) >= 0.95]).to.deep.equal([true, false])
   })
 
-  it('P8 liars of weight β < ½ move the median by at most ρ(1-β)/√(1-2β) from honest reports within ρ', () => {
+  it('P8 liars of weight β < ½ move the median by at most ρ(1-β)/√(1-2β) from honest reports within ρ', async () => {
     const scatter = fc.double({ min: 0.001, max: 0.2, noNaN: true })
     const share = fc.double({ min: 0, max: 0.45, noNaN: true })
-    fc.assert(
+    await fc.assert(
       fc.property(scatter, share, meshOf(insideDisc, 9), meshOf(insideDisc, 5), (rho, beta, shape, lies) => {
         const center = { re: 0.5, im: -0.3 }
         const honest = shape.map(({ t, weight }, k) => {
@@ -66,8 +66,8 @@ describe('coherence P7, P8, P11: the mesh', () => {
     )
   })
 
-  it('P8 one of four operators can neither forge the decision nor block it', () => {
-    fc.assert(
+  it('P8 one of four operators can neither forge the decision nor block it', async () => {
+    await fc.assert(
       fc.property(insideDisc, fc.double({ min: 0, max: 6, noNaN: true }), (lie, angle) => {
         const sure = unit(angle)
         const agreed = ['a', 'b', 'c'].map((peer) => report(peer, 3, { re: 0.99 * sure.re, im: 0.99 * sure.im }))
@@ -78,8 +78,8 @@ describe('coherence P7, P8, P11: the mesh', () => {
     )
   })
 
-  it('P8 the test without trigonometry draws the same line as the angle', () => {
-    fc.assert(
+  it('P8 the test without trigonometry draws the same line as the angle', async () => {
+    await fc.assert(
       fc.property(fc.double({ min: -3.1, max: 3.1, noNaN: true }), (angle) => {
         fc.pre(Math.abs(Math.abs(angle) - Math.acos(0.9)) > 1e-6)
         const { agreeingWeight } = decide([report('a', 1000, unit(0.3)), report('b', 1, unit(0.3 + angle))])
@@ -88,8 +88,8 @@ describe('coherence P7, P8, P11: the mesh', () => {
     )
   })
 
-  it('P11 sum, median and decision have the same bits in every order of the reports', () => {
-    fc.assert(
+  it('P11 sum, median and decision have the same bits in every order of the reports', async () => {
+    await fc.assert(
       fc.property(
         meshOf(insideDisc).chain((mesh) =>
           fc.tuple(fc.constant(mesh), fc.shuffledSubarray(mesh, { minLength: mesh.length })),
@@ -114,8 +114,8 @@ describe('coherence P7, P8, P11: the mesh', () => {
     expect(geometricMedian(mesh)).to.deep.equal(GOLDEN.median)
   })
 
-  it('P11 quantises to the nearest, ties to even, and back within half a grain', () => {
-    fc.assert(
+  it('P11 quantises to the nearest, ties to even, and back within half a grain', async () => {
+    await fc.assert(
       fc.property(fc.double({ min: -1, max: 1, noNaN: true }), (value) => {
         const q = quantise(value)
         expect(Number.isInteger(q)).to.equal(true)

@@ -34,8 +34,8 @@ const anyConfig = fc.record({
 const leaky = (h: number, tau: number, omega = 2) => createTransducer({ omega, step: h, window: { tau } })
 
 describe('coherence P1–P6: the operator', () => {
-  it('P1 |T| ≤ 1 within 2 ulp, whatever the input', () => {
-    fc.assert(
+  it('P1 |T| ≤ 1 within 2 ulp, whatever the input', async () => {
+    await fc.assert(
       fc.property(anyConfig, fc.array(anySample, { maxLength: 60 }), (config, samples) => {
         let state = createTransducer(config)
         for (const sample of samples) {
@@ -67,14 +67,14 @@ describe('coherence P1–P6: the operator', () => {
     }
   })
 
-  it('P2 on a tone at ω |T_n| = 1 - a^n, and phase lock comes at ceil(3.676138·tau/h); 92 for tau .25, h .01', () => {
+  it('P2 on a tone at ω |T_n| = 1 - a^n, and phase lock comes at ceil(3.676138·tau/h); 92 for tau .25, h .01', async () => {
     expect(
       collapseIndex(
         leaky(0.01, 0.25),
         samplesOf((t) => 2 * t, 0.01, 200),
       ),
     ).to.equal(92)
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.double({ min: 0.12, max: 1, noNaN: true }),
         fc.double({ min: -20, max: 20, noNaN: true }),
@@ -90,7 +90,7 @@ describe('coherence P1–P6: the operator', () => {
     )
   })
 
-  it('P3 off ω by δ the steady |T|² is (1-a)²/(1-2a·cos(δh)+a²), and it locks iff |δ|·tau ≤ .229416', () => {
+  it('P3 off ω by δ the steady |T|² is (1-a)²/(1-2a·cos(δh)+a²), and it locks iff |δ|·tau ≤ .229416', async () => {
     const [h, tau] = [0.001, 0.25]
     const a = Math.exp(-h / tau)
     const steady = (delta: number) =>
@@ -98,7 +98,7 @@ describe('coherence P1–P6: the operator', () => {
         leaky(h, tau),
         samplesOf((t) => (2 + delta) * t, h, 8000),
       )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.double({ min: -40, max: 40, noNaN: true }), (delta) => {
         const wanted = (1 - a) ** 2 / (1 - 2 * a * Math.cos(delta * h) + a * a)
         expect(power(steady(delta))).to.be.closeTo(wanted, 1e-9)

@@ -80,11 +80,11 @@ describe('decoders of what peers send', () => {
   })
 
   for (const decoder of DECODERS) {
-    it(`${decoder.name}: ${MUTATIONS} mutations give a value or a coded refusal, and no large allocation`, () => {
+    it(`${decoder.name}: ${MUTATIONS} mutations give a value or a coded refusal, and no large allocation`, async () => {
       const sample = SAMPLES[decoder.name]!
       let runs = 0
       let before = process.memoryUsage().arrayBuffers
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(edit, { minLength: 1, maxLength: 6 }), (edits) => {
           expect(uncoded(() => decoder.decode(mutate(sample, edits)))).to.equal(undefined)
           if (++runs % Math.min(MUTATIONS, 1000) !== 0) return
@@ -139,9 +139,9 @@ describe('decoders of what peers send', () => {
           ).to.equal(undefined)
   })
 
-  it(`tickets as text: ${MUTATIONS} mutations give a coded refusal, never another ticket`, () => {
+  it(`tickets as text: ${MUTATIONS} mutations give a coded refusal, never another ticket`, async () => {
     const text = formatTicket(TICKET)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(edit, { minLength: 1, maxLength: 4 }), (edits) => {
         const changed = Buffer.from(mutate(Buffer.from(text), edits)).toString('latin1')
         expect(uncoded(() => parseTicket(changed))).to.equal(undefined)
@@ -150,8 +150,8 @@ describe('decoders of what peers send', () => {
     )
   })
 
-  it('a genesis file of any JSON gives a coded refusal', () => {
-    fc.assert(
+  it('a genesis file of any JSON gives a coded refusal', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         expect(uncoded(() => parseGenesis(value))).to.equal(undefined)
       }),

@@ -45,17 +45,17 @@ function read(bytes: Uint8Array, sizes: number[]) {
 }
 
 describe('the records of a lane', () => {
-  it('deliver the frames that were sent, however they are split', () => {
+  it('deliver the frames that were sent, however they are split', async () => {
     const property = fc.property(frames, lengths, lengths, (sent, records, chunks) => {
       const { bytes, markers } = laneOf(sent, records)
       const seen = read(bytes, chunks)
       expect(seen).to.deep.equal({ frames: sent, markers, ends: 1, code: '' })
       for (const frame of seen.frames) expect(frame.buffer.byteLength).to.equal(frame.length)
     })
-    fc.assert(property, RUNS)
+    await fc.assert(property, RUNS)
   })
 
-  it('stay within their limits when they are damaged, and fail alike however they are split', () => {
+  it('stay within their limits when they are damaged, and fail alike however they are split', async () => {
     const edits = fc.array(fc.tuple(fc.nat(), fc.constantFrom(0, 1, 2, 3, 4, 0x7f, 0x80, 0xff)), { minLength: 1 })
     const property = fc.property(frames, lengths, lengths, edits, (sent, records, chunks, changes) => {
       const { bytes } = laneOf(sent, records)
@@ -66,7 +66,7 @@ describe('the records of a lane', () => {
       for (const frame of seen.frames) expect(frame.length).to.be.at.most(MAX_FRAME_BYTES)
       expect(read(bytes, [bytes.length])).to.deep.equal(seen)
     })
-    fc.assert(property, RUNS)
+    await fc.assert(property, RUNS)
   })
 
   it('name each fault', () => {

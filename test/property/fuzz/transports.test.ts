@@ -24,7 +24,7 @@ const request = fc.record(
 const message = fc.oneof(fc.string(), fc.oneof(request, fc.array(request), value).map(JSON.stringify))
 
 describe('the parsers of the transports', () => {
-  it('split lines in the same way wherever the chunks end', () => {
+  it('split lines in the same way wherever the chunks end', async () => {
     const lines = fc.array(fc.string({ unit: 'grapheme', maxLength: 20 }))
     const property = fc.property(lines, fc.integer({ min: 1, max: 50 }), (lines, size) => {
       const bytes = Buffer.from(lines.map((line) => `${line}\n`).join(''))
@@ -32,20 +32,20 @@ describe('the parsers of the transports', () => {
       for (let at = 0; at < bytes.length; at += size) read.push(...splitter.take(bytes.subarray(at, at + size)))
       expect(read).to.deep.equal(lines.map((line) => Buffer.from(line).subarray(0, 41)))
     })
-    fc.assert(property, RUNS)
+    await fc.assert(property, RUNS)
   })
 
-  it('turn any text into requests or refusals', () => {
+  it('turn any text into requests or refusals', async () => {
     const property = fc.property(message, (text) => {
       for (const one of [parseMessage(text)].flat()) {
         if ('error' in one) expect(JSON.parse(errorText(null, one.error)).error.code).to.be.within(-32_700, -32_600)
         else expect([typeof one.method, Array.isArray(one.params)]).to.deep.equal(['string', false])
       }
     })
-    fc.assert(property, RUNS)
+    await fc.assert(property, RUNS)
   })
 
-  it('refuse a GraphQL document only with a GraphQL error', () => {
+  it('refuse a GraphQL document only with a GraphQL error', async () => {
     const word = fc.constantFrom(...'{ { } } a a __schema ...f fragment f on T ( ) : [ ] " """ \\ # \n $ @'.split(' '))
     const property = fc.property(fc.array(word), fc.integer({ min: 1, max: 2000 }), (words, times) => {
       try {
@@ -54,7 +54,7 @@ describe('the parsers of the transports', () => {
         expect(error).to.be.instanceOf(GraphQLError)
       }
     })
-    fc.assert(property, RUNS)
+    await fc.assert(property, RUNS)
   })
 
   it('keep a connection working whatever it is sent', async () => {
@@ -62,7 +62,7 @@ describe('the parsers of the transports', () => {
     try {
       for (const address of [scene.socket, scene.url]) {
         const rpc = await openRpc(address, TOKEN)
-        for (const text of fc.sample(message, RUNS)) rpc.write(text)
+        for (const text of await fc.sample(message, RUNS)) rpc.write(text)
         rpc.write(JSON.stringify({ jsonrpc: '2.0', id: 'the last', method: 'echo', params: { text: 'still' } }))
         expect((await rpc.response('the last')).result).to.deep.equal({ text: 'still' })
         expect(JSON.stringify(rpc.messages)).not.to.include('E_INTERNAL')

@@ -118,8 +118,8 @@ describe('wasm coherence P11: agreement has the same bits in simd, plain and typ
     return typescript
   }
 
-  it('Q1.30 of any values, ties and refusals too', () => {
-    fc.assert(
+  it('Q1.30 of any values, ties and refusals too', async () => {
+    await fc.assert(
       fc.property(fc.array(value, { maxLength: 40 }), (values) => void same((kernels) => quantised(kernels, values))),
       { numRuns: rounds(400) },
     )
@@ -137,19 +137,19 @@ describe('wasm coherence P11: agreement has the same bits in simd, plain and typ
     }
   })
 
-  it('sum, median, agreement and every standing, of any reports and any threshold', () => {
+  it('sum, median, agreement and every standing, of any reports and any threshold', async () => {
     const threshold = fc.oneof(
       fc.integer({ min: 0, max: ONE }),
       fc.constantFrom(0, ONE / 2, ONE, Math.round(0.9 * ONE)),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(mesh, threshold, (rows, threshold) => void same((kernels) => agreementOf(kernels, rows, threshold))),
       { numRuns: rounds(1000) },
     )
   })
 
-  it('the leading reports only, when asked for fewer', () => {
-    fc.assert(
+  it('the leading reports only, when asked for fewer', async () => {
+    await fc.assert(
       fc.property(fc.array(row, { minLength: 1, maxLength: 9 }), fc.nat(9), (rows, length) => {
         fc.pre(length <= rows.length)
         const found = same((kernels) => agreementOf(kernels, rows, ONE / 2, length)) as { standing: number[] }
@@ -158,10 +158,10 @@ describe('wasm coherence P11: agreement has the same bits in simd, plain and typ
     )
   })
 
-  it('reports on the edge of the threshold and of the angle', () => {
+  it('reports on the edge of the threshold and of the angle', async () => {
     const near = fc.integer({ min: -3, max: 3 })
     const edge = fc.tuple(fc.double({ min: 0.01, max: 1, noNaN: true }), near, near, near)
-    fc.assert(
+    await fc.assert(
       fc.property(edge, ([share, dRe, dIm, dThreshold]) => {
         const threshold = Math.min(ONE, Math.max(0, Math.floor(share * ONE) + dThreshold))
         const size = Math.sqrt(share) * (ONE - 4)
@@ -180,9 +180,9 @@ describe('wasm coherence P11: agreement has the same bits in simd, plain and typ
     )
   })
 
-  it('medians that lie on a report, among equal reports and in line', () => {
+  it('medians that lie on a report, among equal reports and in line', async () => {
     const t = fc.oneof(inDisc, corner)
-    fc.assert(
+    await fc.assert(
       fc.property(t, fc.array(row, { maxLength: 6 }), fc.integer({ min: 1, max: 5 }), (t, others, copies) => {
         const heavy = Array.from({ length: copies }, () => ({ weight: 10_000_000, ...t }))
         same((kernels) => agreementOf(kernels, [...others.map((row) => ({ ...row, weight: 1 })), ...heavy], ONE / 2))

@@ -89,9 +89,9 @@ describe('wasm coherence: the leaky bank', () => {
   after(() => expect(engines.map(({ faults }) => faults)).to.deep.equal([0, 0, 0]))
 
   for (const precision of ['f64', 'f32'] as const) {
-    it(`has the same bits however its rows are cut into calls, on every engine, ${precision}`, () => {
+    it(`has the same bits however its rows are cut into calls, on every engine, ${precision}`, async () => {
       const cuts = fc.array(fc.nat(70), { maxLength: 5 })
-      fc.assert(
+      await fc.assert(
         fc.property(cases(phaseIn(precision)), cuts, (some, cuts) => {
           const [simd, plain, typescript] = engines.map((kernels) => {
             const whole = tAfter(kernels, precision, some, [])
@@ -105,8 +105,8 @@ describe('wasm coherence: the leaky bank', () => {
       )
     })
 
-    it(`is a transducer of each stream, ${precision}`, () => {
-      fc.assert(
+    it(`is a transducer of each stream, ${precision}`, async () => {
+      await fc.assert(
         fc.property(cases(phaseIn(precision)), (some) => {
           const wanted = transduced(some)
           for (const kernels of engines) {
@@ -118,9 +118,9 @@ describe('wasm coherence: the leaky bank', () => {
       )
     })
 
-    it(`keeps |T| ≤ 1 whatever it is given, ${precision}`, () => {
+    it(`keeps |T| ≤ 1 whatever it is given, ${precision}`, async () => {
       const any = fc.oneof(fc.double(), invalid, fc.constantFrom(0, -0, 5e-324, 1e15, 1.7e308))
-      fc.assert(
+      await fc.assert(
         fc.property(cases(any), (some) => {
           for (const kernels of engines) {
             const t = tAfter(kernels, precision, some, [3])

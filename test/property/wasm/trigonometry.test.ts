@@ -43,8 +43,8 @@ describe('wasm coherence: kernels with trigonometry', () => {
   }
 
   for (const precision of ['f64', 'f32'] as const) {
-    it(`phasors of any phases, ${precision}`, () => {
-      fc.assert(
+    it(`phasors of any phases, ${precision}`, async () => {
+      await fc.assert(
         fc.property(phasesOf(precision), (phases) => {
           near((kernels) => phasors(kernels, precision, phases), BOUND[precision])
         }),
@@ -52,9 +52,9 @@ describe('wasm coherence: kernels with trigonometry', () => {
       )
     })
 
-    it(`phasors have the same bits however the phases are cut, ${precision}`, () => {
+    it(`phasors have the same bits however the phases are cut, ${precision}`, async () => {
       const phases = precision === 'f64' ? phasesOf('f64') : fc.array(fc.float(), { maxLength: 70, size: 'max' })
-      fc.assert(
+      await fc.assert(
         fc.property(phases, fc.nat(70), (phases, cut) => {
           for (const kernels of engines) {
             const [head, tail] = [phases.slice(0, cut), phases.slice(cut)].map((part) =>
@@ -71,8 +71,8 @@ describe('wasm coherence: kernels with trigonometry', () => {
       )
     })
 
-    it(`phase locking of two series, ${precision}`, () => {
-      fc.assert(
+    it(`phase locking of two series, ${precision}`, async () => {
+      await fc.assert(
         fc.property(phasesOf(precision), phasesOf(precision), (a, b) => {
           const length = Math.min(a.length, b.length)
           const [value] = near(
@@ -102,9 +102,9 @@ describe('wasm coherence: kernels with trigonometry', () => {
       }
     })
 
-    it(`the matrix is symmetric, its diagonal the share of finite samples, ${precision}`, () => {
+    it(`the matrix is symmetric, its diagonal the share of finite samples, ${precision}`, async () => {
       const size = fc.tuple(fc.constantFrom(1, 2, 3, 4, 5, 9), fc.constantFrom(0, 1, 3, 255, 256, 257, 300), fc.nat())
-      fc.assert(
+      await fc.assert(
         fc.property(size, phasesOf(precision, 40), ([channels, length, seed], some) => {
           const phases = Float64Array.from({ length: channels * length }, (_, k) =>
             (k + seed) % 7 === 0 && some.length > 0 ? some[k % some.length]! : ((k * k + seed) % 1000) / 160,
@@ -147,9 +147,9 @@ describe('wasm coherence: kernels with trigonometry', () => {
       }
     })
 
-    it(`a tone has the same bits however it is cut, and is a cosine, ${precision}`, () => {
+    it(`a tone has the same bits however it is cut, and is a cosine, ${precision}`, async () => {
       const word = fc.oneof(fc.integer({ min: 0, max: 2 ** 32 - 1 }), fc.constantFrom(0, 1, 2 ** 31, 2 ** 32 - 1))
-      fc.assert(
+      await fc.assert(
         fc.property(word, word, fc.nat(40), fc.nat(40), (step, start, length, cut) => {
           const values = near(
             (kernels) =>
@@ -172,8 +172,8 @@ describe('wasm coherence: kernels with trigonometry', () => {
     })
   }
 
-  it('floats of phases beyond ±2π stay within 1e-6 and 2^-23 of the phase', () => {
-    fc.assert(
+  it('floats of phases beyond ±2π stay within 1e-6 and 2^-23 of the phase', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.float({ noNaN: true }), { minLength: 1, maxLength: 40, size: 'max' }), (phases) => {
         const [simd, plain] = engines.map((kernels) => phasors(kernels, 'f32', phases))
         expect(bitsOf(plain!)).to.deep.equal(bitsOf(simd!))
@@ -203,10 +203,10 @@ describe('wasm coherence: kernels with trigonometry', () => {
     bank.free()
   })
 
-  it('Goertzel of any values and angles', () => {
+  it('Goertzel of any values and angles', async () => {
     const values = fc.array(fc.double({ min: -10, max: 10, noNaN: true }), { minLength: 1, maxLength: 60 })
     const angles = fc.array(fc.double({ min: -10, max: 10, noNaN: true }), { minLength: 1, maxLength: 20 })
-    fc.assert(
+    await fc.assert(
       fc.property(values, angles, (values, angles) => {
         const found = near((kernels) => transform(kernels, { angles, maxValues: values.length }, values), 1e-12)
         const wanted = angles.map((angle) => coefficient(values, angle))
@@ -215,9 +215,9 @@ describe('wasm coherence: kernels with trigonometry', () => {
     )
   })
 
-  it('phases of synthesis have the same bits on every engine and however they are cut', () => {
+  it('phases of synthesis have the same bits on every engine and however they are cut', async () => {
     const word = fc.integer({ min: 0, max: 2 ** 32 - 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(word, word, fc.nat(30), fc.nat(30), (step, start, head, tail) => {
         const rows = engines.map((kernels) =>
           withArrays(kernels, (arrayOf) => {
@@ -234,9 +234,9 @@ describe('wasm coherence: kernels with trigonometry', () => {
     )
   })
 
-  it('breathing in [0, 1], harmonics and field coherence of any values', () => {
+  it('breathing in [0, 1], harmonics and field coherence of any values', async () => {
     const any = fc.oneof(fc.double(), fc.double({ min: -1000, max: 1000, noNaN: true }), strange)
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(any, { maxLength: 40 }), (values) => {
         const depths = near((kernels) => mapped(kernels, values, 'breathing'), 1e-12)
         const scores = near((kernels) => mapped(kernels, values, 'harmonicResonance'), 0)

@@ -8,7 +8,7 @@ import { enginePlaces } from '../../../base/host/optional-packages.ts'
 import { embedEach, tooLong, type Embedding, type Engine } from './engine.ts'
 import { forkOptions, whenLoaded } from './onnx-process.ts'
 
-const PACKAGES = { 'onnxruntime-node': '1.30.0', '@huggingface/tokenizers': '0.2.0' }
+const PACKAGES = { 'onnxruntime-node': '1.31.1', '@huggingface/tokenizers': '0.3.0' }
 /** No text of ordinary tokens is this long. It is refused before the tokenizer spends seconds on it. */
 const MAX_CHARS_PER_TOKEN = 100
 

@@ -9,10 +9,10 @@ const GATHER_MS = 2
 
 const steps = new Map<number, Step>()
 
-/** Large buffers move to the other thread. Small ones are copied, because they may lie in the pool of `Buffer`. */
+/** Large buffers move to the other thread. Small ones are copied, because they may lie in the pool of `Buffer`, which is a little larger than `poolSize`. */
 function movable(value: unknown, moved: Set<ArrayBuffer>): unknown {
   if (value instanceof Uint8Array) {
-    const own = value.buffer.byteLength > Buffer.poolSize ? value : new Uint8Array(value)
+    const own = value.buffer.byteLength >= 2 * Buffer.poolSize ? value : new Uint8Array(value)
     moved.add(own.buffer as ArrayBuffer)
     return own
   }

@@ -1,5 +1,5 @@
-// The WebSocket listener has no options that limit messages or sockets before their upgrade, and a malformed frame ends
-// the process. It can neither share a port nor replace its certificate in place.
+// The WebSocket listener has no options that limit messages or sockets before their upgrade.
+// It can neither share a port nor replace its certificate in place.
 // Tests: test/integration/mesh/network/web-sockets.test.ts, test/integration/mesh/https.test.ts
 import type { EventEmitter } from 'node:events'
 import type { IncomingMessage } from 'node:http'
@@ -28,7 +28,7 @@ export interface WebSocketOptions {
 
 /**
  * WebSockets with the limits that TCP has. libp2p asks the gater only when a socket has become a WebSocket: until then it
- * would wait for any number of sockets, for ever.
+ * would wait for any number of sockets.
  */
 export function boundedWebSockets(options: WebSocketOptions): (components: WebSocketsComponents) => Transport {
   const create = webSockets({ maxBufferedAmount: 4_194_304 })
@@ -83,15 +83,6 @@ function bounded(listener: Listener, { maxConnections, trusted }: WebSocketOptio
   })
   // The headers are written when a request is accepted as a WebSocket.
   wsServer.on('headers', (_, { socket }) => settle.get(keyOf(socket))?.())
-  // `ws` closes a socket that breaks the protocol and also emits an error, which ends the process if nobody listens.
-  const handleUpgrade = wsServer.handleUpgrade.bind(wsServer)
-  wsServer.handleUpgrade = (request, socket, head, done) =>
-    handleUpgrade(request, socket, head, (webSocket) =>
-      done(
-        webSocket.on('error', () => undefined),
-        request,
-      ),
-    )
   // Nobody can use an address with TLS until it has a certificate.
   const getAddrs = listener.getAddrs.bind(listener)
   listener.getAddrs = () =>

@@ -49,7 +49,11 @@ describe('network: small messages', () => {
     received.stream!.pause()
     for (let sent = 0; sent < 8; sent++) stream.send(new Uint8Array(WINDOW))
     await until(() => stream.writableNeedsDrain)
+    // A window update would have been answered with more data before the second answer.
+    const { muxer } = nodes[0]!.getConnections()[0] as any
+    for (let trips = 0; trips < 2; trips++) await muxer.ping()
     expect(received.bytes).to.equal(1)
+    expect(received.stream!.readBufferLength).to.be.at.most(WINDOW)
     received.stream!.resume()
     await until(() => received.bytes === 8 * WINDOW + 1)
   })

@@ -12,7 +12,7 @@ import { makeEdgeSignatures } from '../../../helpers/chain/edge-signatures.ts'
 const raw = (hex: string) => Buffer.from(hex, 'hex')
 
 describe('what a light node in a browser has in the place of Node’s own', () => {
-  it('knows the same addresses and ranges', () => {
+  it('knows the same addresses and ranges', async () => {
     const address = fc.oneof(fc.ipV4(), fc.ipV6(), fc.string(), fc.constantFrom('127.0.0.1', '::1', '10.1.2.3'))
     const lists = [new BlockList(), new browserNet.BlockList()]
     for (const list of lists) {
@@ -21,7 +21,7 @@ describe('what a light node in a browser has in the place of Node’s own', () =
       list.addSubnet('::1', 128, 'ipv6')
       list.addSubnet('2001:db8::', 32, 'ipv6')
     }
-    fc.assert(
+    await fc.assert(
       fc.property(address, (text) => {
         const version = isIP(text)
         expect(browserNet.isIP(text), text).to.equal(version)

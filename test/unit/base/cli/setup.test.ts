@@ -42,8 +42,8 @@ describe('command line: making a node', () => {
     const io = createIo(streams, () => globalFlags(program), new AbortController().signal)
     await (await VERBS[verb]!()).register(program, io)
     await program.parseAsync([verb, ...args, '--path', path], { from: 'user' })
-    stderr = String(streams.stderr.read() ?? '')
-    return String(streams.stdout.read() ?? '')
+    stderr = String(streams.stderr.read(streams.stderr.readableLength) ?? '')
+    return String(streams.stdout.read(streams.stdout.readableLength) ?? '')
   }
   const init = (...args: string[]) => kairos('init', '--profile', 'test', ...args)
   const files = () => readdir(path)

@@ -19,10 +19,10 @@ describe('text for terminals', () => {
     expect(shortened(long.slice(0, 1000), 10)).to.have.length(1000)
   })
 
-  it('lets no control character of a peer through', () => {
+  it('lets no control character of a peer through', async () => {
     // As `binary`, which takes seconds to set up.
     const unit = fc.integer({ min: 0, max: 0x10_ffff }).map((code) => String.fromCodePoint(code % 0x2100))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit }), (text) => {
         // oxlint-disable-next-line no-control-regex
         expect(printable(text)).not.to.match(/[\u0000-\u001f\u007f-\u009f\u202e]/)

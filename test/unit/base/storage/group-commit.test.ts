@@ -100,7 +100,7 @@ describe('group commit', () => {
 
   it('keeps the order of the calls, each operation once, whatever the timing', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.boolean(), { maxLength: 40 }), async (pauses) => {
+      fc.property(fc.array(fc.boolean(), { maxLength: 40 }), async (pauses) => {
         const written: number[] = []
         const group = new GroupCommit<number>(
           async (operations) => {

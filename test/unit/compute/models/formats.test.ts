@@ -81,7 +81,7 @@ describe('the files of a model', () => {
       ['m.gguf', tinyLlama()],
       ['m.safetensors', safetensors(['a', 'b'])],
     ] as const
-    const changed = fc.asyncProperty(
+    const changed = fc.property(
       fc.constantFrom(...files),
       fc.nat(600),
       fc.nat(255),

@@ -29,7 +29,7 @@ describe('summaries by cell', () => {
   const lockedReports = (mesh: TestMesh, sites: TestNode[]) =>
     sites.map((site) => mesh.report(site, LOCKED, undefined, 1, 5))
 
-  it('give the T and the decision of the single reports, and their median within 2⁻²⁰', () => {
+  it('give the T and the decision of the single reports, and their median within 2⁻²⁰', async () => {
     const site = fc.record({
       size: fc.constantFrom(0.3, 0.98, 0.99, 0.995),
       angle: fc.double({ min: 0, max: 1, noNaN: true }),
@@ -41,7 +41,7 @@ describe('summaries by cell', () => {
       { a: 2, b: 3 },
     ]
     const meshes = [new TestMesh(cells, weights, 2), new TestMesh(cells, weights, 3)] as const
-    for (const scene of fc.sample(fc.array(site, { minLength: 6, maxLength: 6 }), {
+    for (const scene of await fc.sample(fc.array(site, { minLength: 6, maxLength: 6 }), {
       seed: SEED,
       numRuns: rounds(12),
     })) {
@@ -62,7 +62,7 @@ describe('summaries by cell', () => {
     }
   })
 
-  it('find the same heaviest group as the comparison of all pairs', () => {
+  it('find the same heaviest group as the comparison of all pairs', async () => {
     const report = fc.record({ weight: fc.nat(9), size: fc.constantFrom(0, 0.5, 0.98, 1), turn: fc.nat(400) })
     const threshold = fc.constantFrom(0.1, 0.5, 0.7, 0.95).map((value) => Math.round(value * ONE))
     const property = fc.property(fc.array(report, { maxLength: 40, size: 'max' }), threshold, (some, limit) => {
@@ -74,7 +74,7 @@ describe('summaries by cell', () => {
       expect(agreeingWeight).to.equal(agreementOf(reports, limit, 100).agreeingWeight)
       expect(agreeing.reduce((sum, { weight }) => sum + weight, 0)).to.equal(agreeingWeight)
     })
-    fc.assert(property, { seed: SEED, numRuns: 300 })
+    await fc.assert(property, { seed: SEED, numRuns: 300 })
   })
 
   it('give an operator its own weight however many sites it has, and count a silent site as zero', () => {

@@ -29,8 +29,8 @@ const genesis = fc
 describe('the powers of validators', () => {
   inFull.it(
     'of the first set are the same to nodes and to who reads the genesis alone, and it is no larger than a set may be',
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(genesis, (document) => {
           const bytes = genesisCodec.encode(document)
           const set = foundingSet(readGenesis(bytes).operators)

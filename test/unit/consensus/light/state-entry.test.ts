@@ -21,8 +21,8 @@ function said(tree: Tree, asked: string, path: readonly Uint8Array[]): string | 
 }
 
 describe('an entry of a state that is proved by its root', () => {
-  it('is what the state has, or is proved not to be there', () => {
-    check(
+  it('is what the state has, or is proved not to be there', async () => {
+    await check(
       property(uniqueArray(key, { minLength: 1, maxLength: 300 }), key, (keys, asked) => {
         const tree = treeOf(keys)
         expect(said(tree, asked, pathTo(tree, asked))).to.equal(keys.includes(asked) ? `of ${asked}` : undefined)

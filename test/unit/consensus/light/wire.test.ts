@@ -58,8 +58,8 @@ describe('what the light verifier reads is what the chain writes', () => {
 })
 
 describe('CIDs, checkpoints and peer ids as text', () => {
-  it('are those of other programs', () => {
-    fc.assert(
+  it('are those of other programs', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         const cid = cidOf(bytes)
         assert.equal(cidText(cid), CID.decode(cid).toString())
@@ -116,8 +116,8 @@ describe('the small dag-cbor of the light verifier', () => {
     ),
   })).data
 
-  it('writes and reads as the library does', () => {
-    fc.assert(
+  it('writes and reads as the library does', async () => {
+    await fc.assert(
       fc.property(data, (value) => {
         const bytes = dagCbor.encode(value)
         const read = decode(bytes, 10_000)
@@ -136,8 +136,8 @@ describe('the small dag-cbor of the light verifier', () => {
     assert.throws(() => decode(new Uint8Array(), 100), /end too early/)
   })
 
-  it('takes no bytes that would be written otherwise, or throws', () => {
-    fc.assert(
+  it('takes no bytes that would be written otherwise, or throws', async () => {
+    await fc.assert(
       fc.property(data, fc.nat(), fc.integer({ min: 1, max: 255 }), (value, at, flip) => {
         const bytes = dagCbor.encode(value).slice()
         bytes[at % bytes.length]! ^= flip

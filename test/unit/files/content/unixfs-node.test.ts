@@ -39,8 +39,8 @@ describe('decodeNode', () => {
     for (const bytes of bad) expect(await codeThrown(async () => decodeNode(NODE, bytes))).to.equal('E_NOT_UNIXFS')
   })
 
-  it('throws nothing but coded errors for arbitrary bytes', () => {
-    fc.assert(
+  it('throws nothing but coded errors for arbitrary bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 256 }), (bytes) => {
         try {
           decodeNode(NODE, bytes)

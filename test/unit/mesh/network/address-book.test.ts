@@ -58,7 +58,7 @@ describe('the cached address book', () => {
   it('holds and stores what libp2p’s own does, and tells of all its updates', async () => {
     const [ours, theirs] = [await cachedStore(), await plainStore()]
     const steps = fc.array(fc.tuple(fc.constantFrom('merge', 'merge', 'patch', 'save', 'delete'), peerData))
-    const property = fc.asyncProperty(steps, async (steps) => {
+    const property = fc.property(steps, async (steps) => {
       const id = await newPeer()
       for (const { store } of [ours, theirs])
         await Promise.all(steps.map(([verb, data]) => (verb === 'delete' ? store.delete(id) : store[verb](id, data))))

@@ -31,8 +31,8 @@ describe('author budget', () => {
 })
 
 describe('replay window', () => {
-  it('takes every number once, as a set would, within 64 of the highest', () => {
-    fc.assert(
+  it('takes every number once, as a set would, within 64 of the highest', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.bigInt({ min: 0n, max: 200n }), { maxLength: 300 }), (numbers) => {
         const window = new ReplayWindow()
         const seen = new Set<bigint>()
@@ -69,8 +69,8 @@ describe('replay window', () => {
     expect(window.save().byteLength).to.be.below(2_097_152)
   })
 
-  it('refuses bytes that it did not write', () => {
-    fc.assert(
+  it('refuses bytes that it did not write', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
         const window = new ReplayWindow()
         try {

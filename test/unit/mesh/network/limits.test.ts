@@ -24,8 +24,8 @@ describe('token buckets', () => {
     expect(buckets.take('b', allowance, 300)).to.equal(true)
   })
 
-  it('never give more than burst + rate · time, and stay bounded, also when the clock goes back', () => {
-    fc.assert(
+  it('never give more than burst + rate · time, and stay bounded, also when the clock goes back', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: -50, max: 400 }), { maxLength: 200 }), (steps) => {
         const buckets = new TokenBuckets(4)
         let now = 1000

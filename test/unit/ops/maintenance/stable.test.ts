@@ -123,12 +123,10 @@ describe('callers that ask at the same time', () => {
   }
   const THREE = ['b', 'b', 'c'].map((peer) => [askInTurn, peer])
   const schedules = (callers) => fc.array(fc.nat(callers - 1), { minLength: 30, maxLength: 60 })
-  const check = (callers, cell = () => undefined) =>
-    Promise.all(
-      fc
-        .sample(schedules(callers.length), { seed: SEED, numRuns: rounds(300) })
-        .map((schedule) => race(callers, schedule, cell())),
-    )
+  async function check(callers, cell = () => undefined) {
+    const drawn = await fc.sample(schedules(callers.length), { seed: SEED, numRuns: rounds(300) })
+    return Promise.all(drawn.map((schedule) => race(callers, schedule, cell())))
+  }
 
   it('keep the first yes when all have surveyed before it', async () => {
     expect(await race(THREE, [0, 1, 2, ...Array(8).fill(0), 1, 2, 1, 1, 2])).to.eql(['b'])

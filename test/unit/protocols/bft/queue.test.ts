@@ -55,14 +55,14 @@ describe('what waits for one peer', () => {
     expect(queue.length).to.equal(PART_QUEUE.count + 1)
   })
 
-  it('is never over its limits, and counts all that it drops', () => {
+  it('is never over its limits, and counts all that it drops', async () => {
     const step = fc.record({
       priority: fc.constantFrom<Priority>('message', 'other', 'part'),
       height: fc.nat(5),
       size: fc.integer({ min: 1, max: 700_000 }),
       take: fc.option(fc.nat(1_000_000)),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
         const queue = new PeerQueue()
         let left = 0

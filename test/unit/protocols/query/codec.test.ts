@@ -9,8 +9,8 @@ const decodeCode = (codec: { decode(bytes: Uint8Array): unknown }, bytes: Uint8A
   codeThrown(async () => codec.decode(bytes))
 
 describe('query codecs', () => {
-  it('give back any JSON row', () => {
-    fc.assert(
+  it('give back any JSON row', async () => {
+    await fc.assert(
       fc.property(fc.json({ maxDepth: 6 }), (text) => {
         // A key that no document of ours has: who sends it sets a prototype and loses the field.
         fc.pre(!text.includes('__proto__'))
@@ -46,9 +46,9 @@ describe('query codecs', () => {
     }
   })
 
-  it('throw nothing but coded errors for arbitrary bytes', () => {
+  it('throw nothing but coded errors for arbitrary bytes', async () => {
     for (const codec of queryCodecs) {
-      fc.assert(
+      await fc.assert(
         fc.property(fc.uint8Array({ maxLength: 512 }), (bytes) => {
           try {
             codec.decode(bytes)

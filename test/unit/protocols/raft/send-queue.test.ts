@@ -27,9 +27,9 @@ describe('the send queue of a lane', () => {
     }
   })
 
-  it('is never over its limits, counts what it drops, and keeps order', () => {
+  it('is never over its limits, counts what it drops, and keeps order', async () => {
     const push = fc.record({ size: fc.nat(6), take: fc.option(fc.integer({ min: 0, max: 9 })) })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom('newest' as const, 'oldest' as const), fc.array(push), (drop, steps) => {
         const queue = new SendQueue({ bytes: 10, count: 4, drop })
         const taken: number[] = []

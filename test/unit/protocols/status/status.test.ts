@@ -57,9 +57,9 @@ describe('/kairos/status/1.0.0', () => {
       .with.property('code', 'E_FRAME_TOO_LARGE')
   })
 
-  it('throws nothing but coded errors on mutated frames', () => {
+  it('throws nothing but coded errors on mutated frames', async () => {
     const valid = statusCodec.encode({ type: 'status', ...status })
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(valid.length - 1), fc.nat(255)), { minLength: 1, maxLength: 8 }),
         (changes) => {

@@ -62,7 +62,7 @@ describe('the block of a glyph', () => {
   it('with any change gives a refusal and nothing else', async () => {
     const { bytes } = await blockOf(await signedGlyph({ media: MEDIA, schema: 2, mood: { a: [true, 1.5] } }))
     const change = fc.tuple(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), fc.boolean())
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { minLength: 1, maxLength: 4 }), (changes) => {
         const changed = Uint8Array.from(bytes)
         for (const [at, value] of changes) changed[at]! ^= value

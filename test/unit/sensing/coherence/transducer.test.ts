@@ -158,8 +158,8 @@ describe('coherence: step (§1–4)', () => {
     }
   })
 
-  it('a boxcar is the mean of its last N products with N fixed from the start', () => {
-    fc.assert(
+  it('a boxcar is the mean of its last N products with N fixed from the start', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.double({ min: -4, max: 4, noNaN: true }), { minLength: 1, maxLength: 80 }), (phases) => {
         const samples = phases.map((phase, k) => phaseSample(k, phase))
         const { t } = run(createTransducer({ omega: 0, step: 1, window: { samples: 20 } }), samples)

@@ -79,7 +79,7 @@ describe('a WAV recording', () => {
   inFull.it('is read or refused with a code, whatever its header holds', async () => {
     const edits = fc.array(fc.tuple(fc.integer({ min: 12, max: 110 }), fc.nat(255)), { maxLength: 3 })
     await fc.assert(
-      fc.asyncProperty(edits, async (some) => {
+      fc.property(edits, async (some) => {
         const bytes = makeWav({ seconds: 0.05, isRf64: true, isExtensible: true })
         for (const [at, byte] of some) bytes[at] = byte
         await run(bytes).catch(({ code }) => expect(code).to.match(/^E_/))

@@ -63,7 +63,8 @@ describe('the command of --exec', () => {
     const runner = new CommandRunner(io, command)
     for (const one of rows) runner.add(one as never)
     await runner.idle()
-    return { out: String(stdout.read() ?? ''), notes: String(stderr.read() ?? ''), failures: runner.failures }
+    const [out, notes] = [stdout, stderr].map((stream) => String(stream.read(stream.readableLength) ?? ''))
+    return { out, notes, failures: runner.failures }
   }
 
   it('gets values only through its environment', async () => {

@@ -6,7 +6,7 @@ import { rounds } from '../../../helpers/seeds.ts'
 const RUNS = { seed: 7, numRuns: rounds(1000) }
 
 describe('a plain line of line protocol', () => {
-  it('is read like the same line after a blank, which takes the general path', () => {
+  it('is read like the same line after a blank, which takes the general path', async () => {
     const field = fc.stringMatching(/^[ab]=(-?[0-9.]{1,6}i?|t|nan)$/)
     const parts = fc.tuple(
       fc.stringMatching(/^m[ab,="]{0,5}$/),
@@ -18,15 +18,15 @@ describe('a plain line of line protocol', () => {
       { minLength: 1, maxLength: 3 },
     )
     const read = (all: string[], blank: string) => [...parsePoints(all.map((line) => blank + line).join('\n'), 'ns')]
-    fc.assert(
+    await fc.assert(
       fc.property(lines, (all) => assert.deepEqual(read(all, ''), read(all, ' '))),
       RUNS,
     )
   })
 
-  it('has the value that is nearest to its digits', () => {
+  it('has the value that is nearest to its digits', async () => {
     const decimal = fc.stringMatching(/^-?[0-9]{1,9}(\.[0-9]{0,9})?$/)
-    fc.assert(
+    await fc.assert(
       fc.property(decimal, (text) => assert.equal(fieldValue(text), Number(text))),
       RUNS,
     )

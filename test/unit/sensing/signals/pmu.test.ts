@@ -151,7 +151,7 @@ describe('a stream of IEEE C37.118.2', () => {
     }
   })
 
-  it('gives finite readings or a coded refusal for mutated frames, also with a right checksum', () => {
+  it('gives finite readings or a coded refusal for mutated frames, also with a right checksum', async () => {
     const stations = [SOUTH, STATION]
     const mutated = fc
       .tuple(
@@ -180,7 +180,7 @@ describe('a stream of IEEE C37.118.2', () => {
         seen.refusals += 1
       }
     })
-    fc.assert(property, { numRuns: rounds(500) })
+    await fc.assert(property, { numRuns: rounds(500) })
     expect(Math.min(seen.readings, seen.refusals)).to.be.above(IS_SAMPLE ? 5 : 50)
   })
 

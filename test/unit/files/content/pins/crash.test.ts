@@ -174,7 +174,7 @@ describe('the pin index after a crash', () => {
 
   it('is that of a model, whatever was done before', async () => {
     const script = fc.array(step, { minLength: 1, maxLength: 12 })
-    const property = fc.asyncProperty(
+    const property = fc.property(
       script,
       fc.nat(80),
       fc.boolean(),
@@ -185,7 +185,7 @@ describe('the pin index after a crash', () => {
   })
 
   it('and before any, is right in every order in which pins, unpins and gc can take turns', async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.scheduler(),
       fc.array(step, { minLength: 2, maxLength: 6 }),
       async (scheduler, steps) => {
