@@ -3,7 +3,7 @@ export { agreedNames, nameSet } from './commands.ts'
 export { names } from './feature.ts'
 export { sharedNameOf } from './keepers.ts'
 export { addressOf, keyIn } from './ipns/address.ts'
-export { recordKey } from './ipns/record.ts'
+export { ipnsRecords, recordKey } from './ipns/record.ts'
 export type { IpnsNames } from './ipns/lookup.ts'
 export {
   followName,

@@ -16,6 +16,7 @@ import {
   publishingToClosest,
 } from '../../mesh/network/index.ts'
 import type { IpfsConfig } from '../ipfs/index.ts'
+import { ipnsRecords } from '../names/index.ts'
 import { AddressRules } from './addresses.ts'
 import { MAX_OUTBOUND } from './connections.ts'
 
@@ -83,6 +84,7 @@ function dhtClient(protocol: string, rules: AddressRules): (components: KadDHTCo
   const create = kadDHT({
     protocol,
     clientMode: true,
+    validators: { ipns: ipnsRecords.validate },
     // The routing table then has at most 320 peers.
     prefixLength: 4,
     peerInfoMapper: (peer) => ({ ...peer, multiaddrs: peer.multiaddrs.filter((one) => rules.isInScope(one)) }),

@@ -32,7 +32,7 @@ function indexAfter(text: string, pattern: RegExp, from: number): number {
   return pattern.test(text) ? pattern.lastIndex : text.length
 }
 
-/** Uses the library's tokenizer alone, because its parser takes quadratic time for elements that are never closed. */
+/** Uses the library's tokenizer alone, because its parser keeps a stack of the elements that are never closed. */
 export function* textOfHtml(html: string): Generator<string> {
   let [piece, tag, hiddenBy, isAlt] = ['', '', '', false]
   const add = (text: string): void => void (hiddenBy === '' && (piece += text))

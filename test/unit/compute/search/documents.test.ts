@@ -96,11 +96,10 @@ inFull.describe('the reader of documents', () => {
     expect(await small.read(fixture('form.pdf'))).to.equal(FORM)
   })
 
-  // The XML parser needs quadratic time for elements that are never closed.
-  const endless = () => docxOf('<a>'.repeat(1_000_000))
+  const endless = () => docxOf('<a/>'.repeat(20_000_000))
 
   it('ends a process that needs too much time', async () => {
-    const hasty = readerOf({ cpuMs: 500 })
+    const hasty = readerOf({ cpuMs: 100 })
     expect(await hasty.read(endless())).to.deep.equal({ skipped: 'huge' })
     expect(hasty.reader.pid).to.equal(undefined)
   })
