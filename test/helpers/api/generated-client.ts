@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { transform } from 'esbuild'
 import { installOnDemand, loadFrom } from '../npm-cache.ts'
 
 /** What a generator of clients makes of one operation. */
@@ -25,7 +25,7 @@ export async function generateClient(
   try {
     await writeFile(join(folder, 'api.json'), JSON.stringify(document))
     const source = await generateSource(join(folder, 'api.json'))
-    await writeFile(join(folder, 'client.mjs'), stripTypeScriptTypes(source, { mode: 'transform' }))
+    await writeFile(join(folder, 'client.mjs'), (await transform(source, { loader: 'ts' })).code)
     const client = (await import(pathToFileURL(join(folder, 'client.mjs')).href)) as Record<string, Generated> & {
       defaults: { baseUrl: string; headers: Record<string, string> }
     }

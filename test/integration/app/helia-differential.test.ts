@@ -231,6 +231,8 @@ describe('a stock Helia and that of a node', () => {
     })
 
   it('differ where the node says what it cannot do', async () => {
+    const put = ({ routing }) => catchCode(() => routing.put(utf8('/shop/key'), utf8('value')))
+    expect([await put(stock[0]), await put(ours[0])]).to.eql(['InvalidParametersError', 'E_HELIA_UNSUPPORTED'])
     for (const call of [
       ({ blockstore }, cid) => blockstore.delete(cid),
       ({ blockstore }, cid) => all(blockstore.deleteMany([cid])),
@@ -238,7 +240,6 @@ describe('a stock Helia and that of a node', () => {
       ({ pins }, cid) => all(pins.add(cid, { metadata: { count: 2 } })),
       ({ pins }, cid) => all(pins.add(cid, { walker: () => ({ walk: () => [] }) })),
       async ({ routing }) => routing.provide((await makeBlock('not stored')).cid),
-      ({ routing }) => routing.put(utf8('/shop/key'), utf8('value')),
       (helia) => helia.addRouter({ name: 'more' }),
       (helia) => helia.addBlockBroker({ name: 'more' }),
       (helia) => helia.addMixin({ name: 'more' }),

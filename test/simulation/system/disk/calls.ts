@@ -1,5 +1,6 @@
 /** The functions of Node's `fs` binding, in their synchronous form, on the files in memory. */
 import { constants } from 'node:fs'
+import { join } from 'node:path'
 import { currentTask } from '../kernel.ts'
 import { systemError, type AnyFunction } from '../patch.ts'
 import { BLOCK_BYTES, type Inode } from './inode.ts'
@@ -120,6 +121,19 @@ export const CALLS: Record<string, AnyFunction> = {
     const entries = tree.list(path)
     const names = entries.map(([name]) => encodeName(name, encoding))
     return withTypes ? [names, entries.map(([, { type }]) => ENTRY_TYPES[type])] : names
+  },
+  readdirRecursive(path, encoding, withTypes) {
+    const [names, types, counts, directories] = [[], [], [], ['']] as [unknown[], number[], number[], string[]]
+    for (const directory of directories) {
+      const entries = tree.list(join(path, directory))
+      counts.push(entries.length)
+      for (const [name, { type }] of entries) {
+        names.push(encodeName(withTypes ? name : join(directory, name), encoding))
+        types.push(ENTRY_TYPES[type])
+        if (type === S_IFDIR) directories.push(join(directory, name))
+      }
+    }
+    return withTypes ? [names, types, counts, directories] : names
   },
   rename: (from, to) => tree.rename(from, String(to)),
   link: (from, to) => tree.link(from, String(to)),

@@ -2,6 +2,7 @@
 import { EventEmitter } from 'node:events'
 import fs from 'node:fs'
 import { dirname, join } from 'node:path'
+import { callbackify } from 'node:util'
 import { root as CHECKOUT } from '../../../../node/fresh-bundle.js'
 import { after, currentTask, DEATH, later, outside, Scope, state, tester, unsimulated } from '../kernel.ts'
 import { forbid, replace, wrap, type AnyFunction } from '../patch.ts'
@@ -36,6 +37,26 @@ function callInMemory(name: string, args: unknown[]): unknown {
   return (CALLS[name] ?? unsimulated(`fs.${name}`))(...args)
 }
 
+/** Node opens, reads or writes, and closes a small file in one native job. Here each step is a call, at which a process may die. */
+function splitWholeFileJobs(binding: object): void {
+  type Work = (file: fs.promises.FileHandle, data: Uint8Array) => Promise<unknown>
+  const defineJob = (work: Work, hasMode: boolean) =>
+    function (this: any, path: string, flags: number, mode: number, data: Uint8Array) {
+      const perform = async (): Promise<unknown> => {
+        const file = await fs.promises.open(path, flags, hasMode ? mode : undefined)
+        return work(file, data).finally(() => file.close())
+      }
+      this.run = () => void perform().then((bytes) => this.ondone(null, bytes, -1), this.ondone)
+    }
+  replace(binding, {
+    ReadFileJob: defineJob((file) => file.readFile(), false),
+    WriteFileJob: defineJob((file, data) => file.writeFile(data), true),
+  })
+  // The functions with callbacks have kept the native classes.
+  for (const name of ['readFile', 'writeFile'] as const)
+    wrap(fs, name, (real, args) => (typeof args[0] === 'number' ? real : callbackify(fs.promises[name]))(...args))
+}
+
 /** Nearly every function of `node:fs` ends in this binding. */
 function replaceBinding(): void {
   const { noDeprecation } = process
@@ -65,6 +86,7 @@ function replaceBinding(): void {
 
   for (const name of Object.keys(binding).filter((key) => /^[a-z]/.test(key) && typeof binding[key] === 'function'))
     wrap(binding, name, (real, args) => route(name, real, args))
+  splitWholeFileJobs(binding)
   replace(binding.FileHandle.prototype, {
     async close(this: { fd: number; releaseFD(): void }) {
       fs.closeSync(this.fd)
