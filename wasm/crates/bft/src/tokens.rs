@@ -44,7 +44,7 @@ fn token(key: &[u8; 32], bytes: &[u8]) -> Signature {
         other = (other.rotate_left(13) ^ one).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     }
     let mut token = [0; 64];
-    for (at, place) in (0_u64..).zip(token.chunks_exact_mut(8)) {
+    for (at, place) in (0_u64..).zip(token.as_chunks_mut::<8>().0) {
         place.copy_from_slice(&(splitmix64(one.wrapping_add(at)) ^ other.rotate_left(7 * at as u32)).to_le_bytes());
     }
     token

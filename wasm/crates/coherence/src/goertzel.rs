@@ -59,7 +59,7 @@ impl<L: Lanes> Bank<L> {
     }
 
     fn fill_powers(&mut self) {
-        for (angles, powers) in self.angles.chunks_exact(Self::LANES).zip(&mut self.powers) {
+        for (angles, powers) in self.angles.chunks(Self::LANES).zip(&mut self.powers) {
             for (pair, row) in powers.iter_mut().enumerate() {
                 let distance = if pair == PAIRS { GROUP as f64 } else { pair as f64 + 0.5 };
                 for (n, angles) in angles.chunks_exact(L::WIDTH).enumerate() {
@@ -102,7 +102,7 @@ impl<L: Lanes> Bank<L> {
     fn fold(&mut self, length: usize) {
         let values = &self.values[..length];
         let mean = values.iter().fold(0.0, |sum, value| sum + (*value).into()) / length as f64;
-        for (values, folded) in values.chunks(GROUP).zip(self.folded.chunks_exact_mut(GROUP)) {
+        for (values, folded) in values.chunks(GROUP).zip(self.folded.as_chunks_mut::<GROUP>().0) {
             let mut centred = [L::ZERO; GROUP];
             centred.iter_mut().zip(values).for_each(|(centred, value)| *centred = L::narrow((*value).into() - mean));
             for pair in 0..PAIRS {
@@ -118,13 +118,13 @@ impl<L: Lanes> Bank<L> {
 fn sum_stretch<L: Lanes>(values: &[L::Scalar], powers: &[Row<L>; PAIRS + 1], part: &mut [[f64; 16]; 2]) {
     let (mut re, mut im) = ([L::splat(L::ZERO); AT_ONCE], [L::splat(L::ZERO); AT_ONCE]);
     let [turn_re, turn_im] = &powers[PAIRS];
-    for group in values.chunks_exact(GROUP).rev() {
+    for group in values.as_chunks::<GROUP>().0.iter().rev() {
         for n in 0..AT_ONCE {
             let turned = re[n] * turn_re[n] - im[n] * turn_im[n];
             im[n] = re[n] * turn_im[n] + im[n] * turn_re[n];
             re[n] = turned;
         }
-        for (pair, [row_re, row_im]) in group.chunks_exact(2).zip(powers) {
+        for (pair, [row_re, row_im]) in group.as_chunks::<2>().0.iter().zip(powers) {
             let (sum, difference) = (L::splat(pair[0]), L::splat(pair[1]));
             for n in 0..AT_ONCE {
                 re[n] = re[n] + sum * row_re[n];

@@ -242,13 +242,13 @@ mod tests {
         let mut bank = Bank::<L>::new(form, [STREAMS, ROWS, lag], 2.3, 0.01, 0.2).unwrap();
         let mut from = 0;
         for to in cuts.iter().copied().chain([ROWS]) {
-            for at in 0..(to - from) * STREAMS {
-                bank.phases[at] = L::narrow(phase(from + at / STREAMS, at % STREAMS));
+            for (at, slot) in bank.phases[..(to - from) * STREAMS].iter_mut().enumerate() {
+                *slot = L::narrow(phase(from + at / STREAMS, at % STREAMS));
             }
             bank.advance(to - from, from as f64).unwrap();
-            for at in 0..lag * STREAMS {
+            for (at, slot) in bank.past[..lag * STREAMS].iter_mut().enumerate() {
                 let row = (to + at / STREAMS).checked_sub(lag);
-                bank.past[at] = L::narrow(row.map_or(f64::NAN, |row| phase(row, at % STREAMS)));
+                *slot = L::narrow(row.map_or(f64::NAN, |row| phase(row, at % STREAMS)));
             }
             from = to;
         }

@@ -82,7 +82,8 @@ impl<L: Angles> Sums<L> {
         L::Scalar: 'a,
     {
         let mut length = 0;
-        let rows = self.re.chunks_exact_mut(MATRIX_STRETCH).zip(self.im.chunks_exact_mut(MATRIX_STRETCH));
+        let rows =
+            self.re.as_chunks_mut::<MATRIX_STRETCH>().0.iter_mut().zip(self.im.as_chunks_mut::<MATRIX_STRETCH>().0);
         for (phases, (re, im)) in phases.zip(rows) {
             length = phases.len().next_multiple_of(L::WIDTH);
             phasors::fill::<L>(phases, re, im);
