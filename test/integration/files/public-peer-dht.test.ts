@@ -51,6 +51,8 @@ describe('the DHT client of the public peer', function () {
     const config = section.parse({ peer: { listen: LISTEN, bootstrap, dht: DHT } }).peer
     const { libp2p, dht, start } = await createPeer(config, key)
     nodes.push(libp2p)
+    // The key of an IPNS record could not be chosen so simply.
+    Object.assign(dht.validators, { test: async () => undefined })
     const client = new DhtClient(libp2p, dht, config)
     await start()
     await client.connect(NEVER)
