@@ -113,6 +113,8 @@ describe('network: discovery', () => {
     const { dht } = client.libp2p.services as unknown as { dht: KadDHT }
     await until(() => (dht as unknown as { routingTable: { size: number } }).routingTable.size === 1)
     for (const namespace of ['pk', 'other']) {
+      // The client would otherwise refuse to send the record.
+      ;(dht as any).validators[namespace] = () => undefined
       const key = Buffer.concat([
         Buffer.from(`/${namespace}/`),
         peerIdFromString(mesh.seat(1).peerId).toMultihash().bytes,
@@ -130,7 +132,8 @@ describe('network: discovery', () => {
     const senders: (string | undefined)[] = []
     const dhtNamespaces = { test: { validate: () => void senders.push(sender.getStore()), sequence: () => 1n } }
     const server = await mesh.start(0, { dhtNamespaces })
-    const client = await mesh.start(1, { config: { bootstrap: [addressOf(server)] } })
+    const accepting = { test: { ...dhtNamespaces.test, validate: () => undefined } }
+    const client = await mesh.start(1, { dhtNamespaces: accepting, config: { bootstrap: [addressOf(server)] } })
     await until(async () => (await client.records.put(Buffer.from('/test/x'), Uint8Array.of(1), patience())) === 1)
     expect(new Set(senders)).to.deep.equal(new Set([mesh.seat(1).peerId]))
   })
