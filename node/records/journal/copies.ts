@@ -382,7 +382,8 @@ export class JournalCopies {
   ): Promise<void> {
     const { isWitness, say } = this.#init
     const { size, root } = head
-    if (followed.checkpoint === '') await this.#noteConfession(followed)
+    // A new journal may still be empty at the first look.
+    if (!parseCheckpoint(followed.checkpoint)?.size) await this.#noteConfession(followed)
     const before = [followed[as], followed.cell, followed.name].join()
     followed[as] = formatNote(head.note)
     followed.checkedAt = (this.#init.now ?? machineTime)()

@@ -16,13 +16,21 @@ export async function journalOf(
   peerId: string,
   privateKey: Ed25519PrivateKey,
   entries: readonly Entry[],
+  generation = 0,
 ): Promise<Journal> {
   const store = await JournalStore.open(new MemorySublevel())
   if (entries.length > 0) await store.append(entries.map(ready))
   const onFatal = (error: unknown): never => {
     throw error
   }
-  return new Journal({ store, privateKey, origin: originOf(MESH, peerId), now: Date.now, keptFrom: () => 0, onFatal })
+  return new Journal({
+    store,
+    privateKey,
+    origin: originOf(MESH, peerId, generation),
+    now: Date.now,
+    keptFrom: () => 0,
+    onFatal,
+  })
 }
 
 /** Shows a journal to whoever asks over libp2p. @param told - gets what witnesses say of it */

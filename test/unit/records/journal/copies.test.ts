@@ -99,6 +99,14 @@ describe('a witness of journals', () => {
     await rm(directory, { recursive: true })
   })
 
+  inFull.it('notices that a journal was left, also if the next one was still empty at its first look', async () => {
+    const { origin } = shown
+    shown = await journalOf(node!.peerId.toString(), key, [], 1)
+    await until(() => told.some(({ size }) => size === 0))
+    shown.say({ kind: 'seen', origin, size: HONEST.length, root: new Uint8Array(32) })
+    await until(() => watching.rows().some((row) => row.origin === origin && row.contradicted !== undefined))
+  })
+
   inFull.it('does not store an unchanged head again before it stops', async () => {
     const stored = async () =>
       JSON.parse(String(Buffer.from((await database.sublevel('witnessed').get(shown.origin))!)))
