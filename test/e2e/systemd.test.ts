@@ -11,7 +11,7 @@ import { docker, LABELS, succeeds } from './engine.ts'
 
 /** The systemd of Debian 12 runs with either version of cgroups. */
 const SYSTEM = 'kairos-systemd:12'
-const PACKAGES = 'systemd,systemd-sysv,libpam-systemd,dbus-user-session,polkitd,libstdc++6'
+const PACKAGES = 'systemd,systemd-sysv,libpam-systemd,dbus-user-session,polkitd,libatomic1,libstdc++6'
 /** The container may write only to its own cgroup. */
 const BOOT = 'cd /sys/fs/cgroup; [ ! -d systemd ] || cd systemd; mount -o remount,bind,rw "$PWD"; exec /sbin/init'
 const NVM = '/home/ann/.nvm/versions/node/v24.0.0'

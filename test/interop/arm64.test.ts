@@ -12,7 +12,7 @@ import { readTour, runAsTyped, withoutUp } from '../helpers/shell-pages.ts'
 import { requireProgram } from './programs.ts'
 
 const LIBRARIES = '/usr/aarch64-linux-gnu'
-const REMEDY = 'on Debian, run `apt-get install qemu-user libstdc++6-arm64-cross`'
+const REMEDY = 'on Debian, run `apt-get install qemu-user libatomic1-arm64-cross libstdc++6-arm64-cross`'
 
 /** @returns Node for arm64, which is kept outside the checkout for later runs */
 async function installNode(): Promise<string> {

@@ -14,7 +14,8 @@ import { installPython } from './python.ts'
 
 /** Sends 30 s of 59.3 Hz as rectangular integers, then a new configuration, and then polar floats until a file appears. */
 const PMU = `
-import cmath, collections, collections.abc, logging, math, os, sys, time
+import cmath, collections, collections.abc, logging, math, multiprocessing, os, sys, time
+multiprocessing.set_start_method('fork')
 collections.Sequence = collections.abc.Sequence
 from pyc37.frame import ConfigFrame2, DataFrame
 from pyc37.pmu import Pmu

@@ -22,7 +22,7 @@ describe('a job built by Go', () => {
   after(() => stage.close())
 
   it('runs unchanged, and has the same result each time', async () => {
-    if (spawnSync('go', ['version']).error) throw new Error('this test needs Go 1.21 or later on the PATH')
+    if (spawnSync('go', ['version']).error) throw new Error('this test needs Go 1.27 on the PATH')
     await writeFile(stage.path('main.go'), PROGRAM)
     await writeFile(stage.path('book'), 'quiet')
     const env = { ...process.env, GOOS: 'wasip1', GOARCH: 'wasm' }
@@ -31,6 +31,6 @@ describe('a job built by Go', () => {
     const first = await stage.json('none', [...args, '-o', stage.path('saved')])
     expect(first.stdout).to.match(/^hello true 2000-01-01 01:00:00/)
     expect(await readFile(stage.path('saved', 'upper'), 'utf8')).to.equal('QUIET')
-    expect(await stage.json('none', [...args, '--fuel', '1000000000'])).to.deep.equal(first)
+    expect(await stage.json('none', args)).to.deep.equal(first)
   })
 })

@@ -110,7 +110,7 @@ export const SUITES: Suite[] = [
     command: `${RUST} && npm run build:firmware -- --install && ${testTier('interop')}`,
     parts: partsOf('interop'),
     debian:
-      'nginx-light prometheus prometheus-alertmanager chrony etcd-server etcd-client postgresql openssl openssh-client python3-venv tshark sox alsa-utils qemu-user qemu-system-arm libstdc++6-arm64-cross',
+      'nginx-light prometheus prometheus-alertmanager chrony etcd-server etcd-client postgresql openssl openssh-client python3-venv tshark sox alsa-utils qemu-user qemu-system-arm libatomic1-arm64-cross libstdc++6-arm64-cross',
     conda: { go: 'go', ipfs: 'kubo', 'kube-apiserver': 'kubernetes-server' },
   },
   {
