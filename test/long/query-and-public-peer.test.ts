@@ -43,13 +43,13 @@ describe('what a cell of two nodes tells another operator and a stranger', () =>
 
   it('tells the other operator no path, no remedy and no pin, also through conditions', async () => {
     const findings = await rows('other', 'doctor --peer one --where verdict!=ok')
-    expect(findings.map(({ data }) => data.check)).to.include('public peer')
+    expect(findings.map(({ data }) => data.check)).to.include('public')
     for (const { data } of findings) expect(data).to.have.keys('verdict', 'check', 'ok', 'message')
     expect(JSON.stringify([findings, await rows('other', 'host --all')])).not.to.include(stage.path('one'))
     const guess = 'doctor --peer one --where message~bootstrap'
     expect([(await rows('two', guess)).length, (await rows('other', guess)).length]).to.eql([1, 0])
     const cid = await add('pinned', '--pin')
-    expect((await rows('other', `block ${cid} --peer two`))[0].data).to.have.keys('cid', 'sizeBytes')
+    expect(await rows('other', `block ${cid} --peer two`)).to.eql([])
     expect(await rows('other', `block ${cid} --peer two --where pinned=yes|no`)).to.eql([])
   })
 

@@ -38,7 +38,7 @@ describe('the replacement of a member beside other nodes', function () {
     expect(stderr).to.include('kairos member replace old --agree')
     await enter('new', stdout)
     await eventually('it waits', async () => (await underWay('two'))[0].waiting.includes('--agree'), 200_000)
-    expect((await mesh.json('new', 'id')).rights).to.deep.equal(['issue'])
+    expect((await mesh.json('new', 'id')).rights).to.deep.equal(['issue', 'found'])
     expect((await mesh.json('old', 'folder', 'status', 'photos')).members).to.have.lengthOf(1)
     expect((await mesh.kairos('two', 'member', 'replace', 'old', '--agree')).stderr).to.include('only old itself')
 
