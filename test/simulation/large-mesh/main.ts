@@ -104,7 +104,7 @@ async function count(): Promise<WholeOutcome['counts']> {
 
 async function pinAndRead(): Promise<string[]> {
   await writeFile(stage.path('file'), PINNED_TEXT)
-  const cid = (await stage.did('cell0-light0', ['add', '--no-pin', stage.path('file'), '-q'])).trim()
+  const cid = (await stage.did('cell0-full0', ['add', stage.path('file'), '--share', 'mesh', '-q'])).trim()
   return Promise.all(cells.map((cell) => stage.did(`${cell}-light1`, ['cat', cid])))
 }
 

@@ -130,7 +130,7 @@ export const MUTANTS: Record<string, Mutant> = {
   },
   'recovery-needs-extensions': {
     changes: [[MACHINE, 'if (findTerms(facts) !== undefined) return false', '']],
-    check: /the advice does not mend "record/,
+    check: /the advice does not mend "chain/,
   },
   'promise-counts-as-progress': {
     changes: [...SCALED, [MACHINE, "lacksProgress(state, facts, 'replay')", 'false']],
@@ -146,6 +146,6 @@ export const MUTANTS: Record<string, Mutant> = {
   },
   'no-catching-up': {
     changes: [...SCALED, [MACHINE, 'if (from.length === 0) return', 'return']],
-    check: /the chain does not grow|the advice does not mend "record/,
+    check: /the chain does not grow|the advice does not mend "chain/,
   },
 }
