@@ -8,6 +8,8 @@ import { shellWord } from '../../base/cli/text.ts'
 export type Library = Pick<typeof NodeDataChannel, 'PeerConnection'>
 
 const VERSION = '0.33.7'
+/** An update of Kairos does not update this library, so any patch release from 0.33.4 on is loaded. */
+const isSupported = (version: string): boolean => Number(/^0\.33\.(\d+)$/.exec(version)?.[1]) >= 4
 
 /**
  * Only the node's directory counts. Helia brings a copy with the binary of the system that built the package, and members
@@ -26,7 +28,7 @@ export function howToInstall(root: string): string {
 export function loadLibrary(root: string): Library {
   try {
     const { version } = JSON.parse(readFileSync(manifestIn(root), 'utf8')) as { version: string }
-    if (version !== VERSION) throw new Error(`its version is ${version}, and not ${VERSION}`)
+    if (!isSupported(version)) throw new Error(`its version is ${version}, and not ${VERSION}`)
     return createRequire(manifestIn(root))('node-datachannel') as Library
   } catch (cause) {
     const reason = messageOf(cause).split('\n')[0]

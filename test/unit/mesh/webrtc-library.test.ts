@@ -1,0 +1,25 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect } from 'chai'
+import { loadLibrary } from '../../../node/mesh/webrtc/library.ts'
+
+describe('the library of WebRTC', () => {
+  function load(version: string) {
+    const root = mkdtempSync(join(tmpdir(), 'kairos-webrtc-'))
+    const folder = join(root, 'engines/node_modules/node-datachannel')
+    mkdirSync(folder, { recursive: true })
+    writeFileSync(join(folder, 'package.json'), JSON.stringify({ version }))
+    writeFileSync(join(folder, 'index.js'), `exports.version = '${version}'`)
+    try {
+      return loadLibrary(root)
+    } finally {
+      rmSync(root, { recursive: true })
+    }
+  }
+
+  it('is loaded in the version of 0.8.0 and in later patch releases, and in no other', () => {
+    for (const version of ['0.33.4', '0.33.10']) expect(load(version)).to.include({ version })
+    for (const version of ['0.33.3', '0.34.4']) expect(() => load(version)).to.throw(`its version is ${version}`)
+  })
+})
