@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { expect } from 'chai'
 import { floodFrames, floodParts, refusals, residentMib } from '../helpers/chain/mesh-garbage.ts'
 import type { MeshMember } from '../helpers/chain/mesh-member.ts'
@@ -51,8 +52,11 @@ describe('a running mesh that members flood', () => {
   it('ten times the rate of reports: over the budget dropped, over ten budgets hung up on', async () => {
     const report = await light.pen.report(light.state.height + 1, [0, 1])
     const many = Array.from({ length: 150 }, () => report)
-    for (let times = 0; times < 60 && light.connected.includes(alpha); times++)
+    for (let times = 0; times < 60 && light.connected.includes(alpha); times++) {
       await Promise.all(many.map((each) => light.gossip('reports', each).catch(() => undefined)))
+      // Without a turn of the event loop, the flood overflows the sender's own buffer and never leaves.
+      await setImmediate()
+    }
     await isRefusedAndGoesOn(light, 'E_GOSSIP_BUDGET', 'E_GOSSIP_FLOOD')
   })
 })

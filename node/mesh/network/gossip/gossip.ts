@@ -7,6 +7,7 @@ import { AuthorBudget } from './author-budget.ts'
 import { AddressRangeSet, type AddressRanges } from '../addresses/address-range.ts'
 import { forwardSparingly } from './forwarding.ts'
 import { numbered } from '../patches/gossip-numbering.ts'
+import { reopenStreams } from '../patches/gossip-streams.ts'
 import { LOW_POWER_SLOWDOWN } from '../limits.ts'
 import type { ReplayWindow } from './replay-window.ts'
 import type { GossipMessage, TopicSpec } from '../types.ts'
@@ -68,7 +69,7 @@ export function gossipService(init: GossipInit): (components: GossipSubComponent
   const create = configuredGossip(init, tickMs)
   return (components) => {
     const pubsub = init.nextSequence ? numbered(create, components, init.nextSequence) : create(components)
-    return forwardSparingly(pubsub, init.topics)
+    return forwardSparingly(reopenStreams(pubsub), init.topics)
   }
 }
 

@@ -6,6 +6,7 @@ import { TopicValidatorResult, type Message, type TopicValidatorFn } from '@libp
 import type { Network } from '../../../../node/mesh/network/types.ts'
 import { topicValidator } from '../../../../node/mesh/network/gossip/gossip.ts'
 import { ReplayWindow } from '../../../../node/mesh/network/gossip/replay-window.ts'
+import { eventually } from '../../../helpers/processes.ts'
 import { addressOf, openTopic, patience, TestMesh, until, untilLinked } from './mesh.ts'
 
 const TOPIC = '/t'
@@ -45,6 +46,30 @@ describe('network: gossip', () => {
     await author.publish(TOPIC, Uint8Array.of(1))
     await until(() => heard.delivered.length > 0)
     expect(heard.delivered.map(({ carrier }) => carrier.toString())).to.deep.equal([mesh.seat(1).peerId])
+  })
+
+  it('delivers again in both directions after a burst that overflows the stream to a peer', async () => {
+    mesh = await TestMesh.create(['full', 'full'])
+    const topics = [openTopic(TOPIC), openTopic(TOPIC)]
+    const [author, slow] = [await mesh.start(0, { topics: [topics[0]] }), await mesh.start(1, { topics: [topics[1]] })]
+    // A new node soon pushes its identity, which would open the streams too.
+    for (const { libp2p } of [author, slow]) await libp2p.unhandle('/ipfs/id/push/1.0.0')
+    await author.connect(addressOf(slow), patience())
+    await untilLinked(TOPIC, author, slow)
+    const [connection] = author.libp2p.getConnections()
+    const stream = author.pubsub.streamsOutbound.get(mesh.seat(1).peerId).rawStream
+    for (let burst = 0; burst < 3 && stream.status === 'open'; burst++)
+      await Promise.all(Array.from({ length: 40 }, () => author.publish(TOPIC, new Uint8Array(200_000))))
+    expect(stream.status).to.equal('aborted')
+    await eventually(
+      'each node hears the other',
+      async () => {
+        for (const node of [author, slow]) await node.publish(TOPIC, Uint8Array.of(1))
+        return topics.every(({ delivered }) => delivered.some(({ data }) => data.length === 1))
+      },
+      15_000,
+    )
+    expect(connection.status).to.equal('open')
   })
 
   it('signs its messages with the numbers that the node chooses', async () => {
