@@ -1,4 +1,4 @@
-import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import type { Scheduler } from '../../base/host/scheduler.ts'
 import { Task } from '../../base/host/task.ts'
@@ -22,8 +22,8 @@ interface ErrandsInit<Errand> {
 
 /** Changes that this node still has to ask of its cell. They are kept on disk as JSON, and tried until they are done. */
 export class Errands<Errand> {
-  /** Why an errand has failed in the last round. */
-  problem: string | undefined
+  /** The errand that has failed last in the last round. */
+  problem: { errand: Errand; error: unknown } | undefined
   readonly #init: ErrandsInit<Errand>
   readonly #task: Task
   readonly #writing = new KeyedLock()
@@ -71,14 +71,14 @@ export class Errands<Errand> {
 
   async #runAll(signal: AbortSignal): Promise<void> {
     this.#isNeeded = false
-    let problem: string | undefined
+    let problem: typeof this.problem
     for await (const [key, errand] of this.entries()) {
       this.#isNeeded = true
       try {
         if (await this.#init.run(errand, signal)) await this.drop(key, errand)
       } catch (error) {
         signal.throwIfAborted()
-        problem = messageOf(error)
+        problem = { errand, error }
         if (isCellAway(error)) break
       }
     }

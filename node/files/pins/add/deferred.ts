@@ -1,5 +1,6 @@
+import { command, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { Scheduler } from '../../../base/host/scheduler.ts'
 import { callerOf, withCaller } from '../../../base/http/call-signals.ts'
@@ -9,7 +10,7 @@ import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import type { LocalPins } from '../../content/index.ts'
 import { withClaim } from '../claims/claims.ts'
 import { pinRequestOf } from '../documents.ts'
-import { Errands } from '../errands.ts'
+import { Errands, isCellAway } from '../errands.ts'
 import { askedMetadata } from '../marks/file-name.ts'
 import { matcherOf, ownDocumentOf, ownPinOf } from '../own-pin.ts'
 import type { PinFilter } from '../routes.ts'
@@ -93,16 +94,26 @@ export class DeferredPins {
   async #describe(): Promise<string | undefined> {
     const { length } = await this.list({})
     if (length === 0) return undefined
-    const why = this.errands.problem === undefined ? '' : `: ${this.errands.problem}`
+    const why = this.errands.problem === undefined ? '' : `: ${messageOf(this.errands.problem.error)}`
     return `only this node has the content of ${counted(length, 'pin')} that the cell has not agreed on yet${why}`
   }
 
   async findings(): Promise<Finding[]> {
     const message = await this.#describe()
     if (message === undefined) return []
-    const remedy =
-      'the node submits these pins once its cell works again, and `kairos status` shows what the cell lacks; `kairos pin ls --local --stale` lists the pins of this node'
+    const remedy = suggest`${this.#advise()}; \`kairos pin ls --local --stale\` lists the pins of this node`
     return [warning('deferred pins', message, remedy)]
+  }
+
+  /** Waiting does not help if the cell works and refuses the pin. */
+  #advise(): string | Advice {
+    const { errand, error } = this.errands.problem ?? {}
+    if (errand === undefined || isCellAway(error))
+      return 'the node submits these pins once its cell works again, and `kairos status` shows what the cell lacks'
+    const giveUp = command('pin rm', [errand.cid], { if: 'chosen' })
+    return codeOf(error) === 'E_PIN_SHORT'
+      ? suggest`add a member with ${command('invite', ['--role', 'full'])}, or run ${giveUp} and add the content again with a lower --rmin`
+      : suggest`remove the cause, and the node submits the pin again, or give it up with ${giveUp}`
   }
 }
 
