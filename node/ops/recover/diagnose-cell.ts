@@ -96,6 +96,13 @@ function withoutLeader(facts: RunningFacts, cell: CellFacts, request: Request): 
         )
   const leader = liveLeader(cell, request)
   if (leader !== undefined && request.backup !== undefined) throw leaderAnswers(leader)
+  // A node that has never joined has no state, so it cannot see that the generation has changed.
+  if (cell.problem?.code === 'E_MEMBER_REMOVED' && leader !== undefined)
+    return planOf({
+      problems: ['The cell was recovered while this node was joining it.'],
+      steps: [{ kind: 'rejoin', text: 'Set this node’s empty log aside, and join the cell again.' }],
+      losses: ['Nothing, because this node has no copy of the cell’s state yet.'],
+    })
   if (leader !== undefined)
     return stuck(
       `Another member follows the leader ${leader}, which this node does not reach.`,

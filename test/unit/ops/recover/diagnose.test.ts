@@ -92,6 +92,12 @@ describe('the diagnosis of kairos recover', () => {
     expect(adviceIn(plan)).to.include('three').and.include('--lost')
   })
 
+  it('lets a node that a new generation has left behind in the middle of its join begin again', () => {
+    const joiner = { members: [], appliedIndex: 0, problem: { code: 'E_MEMBER_REMOVED', message: 'it was removed' } }
+    expect(kinds(planFor(survivor({ ...joiner, fellows: [fellow('one', { leader: 'one' })] })))).to.eql(['rejoin'])
+    expect(planFor(survivor(joiner))).to.deep.include({ steps: [], outlook: 'wait' })
+  })
+
   it('removes a lost founder that halts the chain, and needs no further step', () => {
     const lost = household({ away: ['one'], cell: { leader: named('two') } })
     expect(actions(planFor(lost))).to.deep.equal([{ kind: 'remove', peerId: 'one', isStolen: false }])
