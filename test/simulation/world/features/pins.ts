@@ -75,14 +75,15 @@ export function createFeature(world: World): Feature {
     const [name, lossesBefore] = [world.numbered('file'), losses]
     const content = name.padEnd(SIZES[size], '.')
     const command = `add - --pin ${waits ? '--wait ' : ''}--rmin ${copies} --rmax ${copies} --timeout 20s`
-    const { ok, stdout } = await world.type(node, command, { input: content })
+    const { ok, rows } = await world.type(node, command, { input: content })
+    const { pin } = rows.find((row) => row.pin) ?? {}
     // Without a quorum, `add` succeeds and says that nothing is pinned yet.
-    if (!ok || !stdout.includes('pinned')) return
+    if (!ok || !pin) return
     const receipt = Object.assign(await world.acknowledge(node), { isExported: true })
     pins.add({
       name,
       content,
-      cid: /baf\w+/.exec(stdout)![0],
+      cid: pin.cid,
       receipt,
       confirmed: waits ? Number(copies) : 1,
       struck: new Set(),

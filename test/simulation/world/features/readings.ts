@@ -129,9 +129,9 @@ export function createFeature(world: World): Feature {
     // No correction may begin in this span before the erasure has ended.
     for (const one of readings.filter(isNamed)) one.fate = 'open'
     const span = `--from ${formatTime(fromMs)} --to ${formatTime(toMs)}${hasSeries ? ` --where room=${room}` : ''}`
-    const { ok, stdout } = await world.type(at, `signal erase ${name} ${span} --yes --timeout 60s`)
+    const { ok, json } = await world.type(at, `signal erase ${name} ${span} --yes --timeout 60s`)
     if (!ok) return
-    const isOrderedByTime = stdout.includes('did not hand in')
+    const isOrderedByTime = json.sites.some(({ isPending }) => isPending)
     const receipt = await world.acknowledge(at)
     for (const one of named) Object.assign(one, { fate: 'erased', receipt, isOrderedByTime })
   }
