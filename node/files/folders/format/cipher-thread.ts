@@ -3,7 +3,7 @@ import { extname } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
-import { stepOf, type NODE_JOBS, type Reply, type Request } from './file-jobs.ts'
+import { isMovable, stepOf, type NODE_JOBS, type Reply, type Request } from './file-jobs.ts'
 
 /** Less content than this, or fewer jobs in a second, take the main thread less than about 20 ms. */
 export const WORTH_BYTES = 262_144
@@ -132,6 +132,7 @@ class Thread {
 
 /** Detaches the buffer of a stored piece, and lets the thread use it for another. */
 export function giveBack(buffer: ArrayBuffer): void {
+  if (!isMovable(buffer)) return
   if (running === undefined) buffer.transfer(0)
   else running.giveBack(buffer)
 }

@@ -2,17 +2,17 @@
 import { parentPort } from 'node:worker_threads'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Step } from './cipher-jobs.ts'
-import { keepSpare, stepOf, type Reply, type Request } from './file-jobs.ts'
+import { isMovable, keepSpare, stepOf, type Reply, type Request } from './file-jobs.ts'
 
 /** A reply waits this long for the others of its message. */
 const GATHER_MS = 2
 
 const steps = new Map<number, Step>()
 
-/** Large buffers move to the other thread. Small ones are copied, because they may lie in the pool of `Buffer`, which is a little larger than `poolSize`. */
+/** Large buffers move to the other thread. Small ones are copied. */
 function movable(value: unknown, moved: Set<ArrayBuffer>): unknown {
   if (value instanceof Uint8Array) {
-    const own = value.buffer.byteLength >= 2 * Buffer.poolSize ? value : new Uint8Array(value)
+    const own = isMovable(value.buffer) ? value : new Uint8Array(value)
     moved.add(own.buffer as ArrayBuffer)
     return own
   }

@@ -57,6 +57,9 @@ function hashFile(reading: Reading) {
   }
 }
 
+/** A smaller buffer may be the pool of `Buffer`, which is a little larger than `poolSize`. */
+export const isMovable = (buffer: ArrayBufferLike): boolean => buffer.byteLength >= 2 * Buffer.poolSize
+
 const spares: ArrayBuffer[] = []
 
 /** Takes back the buffer of a piece that has been stored, because fresh memory costs as much as the cipher. */

@@ -66,7 +66,7 @@ export async function writePieces(
     const cid = await putSealed(put, sealed)
     // The leaves of a piece share one buffer.
     const { buffer } = sealed.blocks[0]![1]
-    if (content.cut !== undefined && buffer.byteLength >= 2 * Buffer.poolSize) giveBack(buffer as ArrayBuffer)
+    if (content.cut !== undefined) giveBack(buffer as ArrayBuffer)
     return cid
   }
   try {
