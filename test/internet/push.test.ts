@@ -30,8 +30,8 @@ describe('notifications in Firefox', () => {
   const says = (words: string) => until(`document.querySelector('push-switch')?.textContent`, words)
   async function click(label = 'Turn notifications'): Promise<void> {
     const button = `[...document.querySelectorAll('button:enabled')].find((one) => (one.ariaLabel ?? one.textContent).includes('${label}'))`
-    await until(`${button}?.outerHTML`, label)
-    await firefox('evaluate', `${button}.click()`)
+    // One evaluation finds and clicks the button, because the page may draw it anew between two.
+    await until(`((found) => [found?.outerHTML, found?.click()][0])(${button})`, label)
   }
   /** `ip netns exec` shows this file in place of /etc/hosts. */
   const resolveTo = (address: string) =>
