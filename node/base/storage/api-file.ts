@@ -40,7 +40,8 @@ export async function readApiFiles(paths: ApiPaths, token?: string): Promise<Api
       throw new CodedError('E_NODE_NOT_RUNNING', `the node on this path is starting or stopping (pid ${pid})`, {
         hint: 'try again in a moment; a node answers once it has printed "ready:"',
       })
-    if (!existsSync(paths.key) && !existsSync(paths.genesis))
+    // A join that has failed leaves a key, but no node.
+    if (!existsSync(paths.genesis))
       throw new CodedError('E_NODE_NOT_RUNNING', `there is no node in ${paths.root} yet`, {
         hint: 'create a mesh with `kairos up`, or join one with `kairos up TICKET`; name a node that is elsewhere with --path or --api',
       })

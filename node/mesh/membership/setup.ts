@@ -41,7 +41,7 @@ export async function planConfig(
 ): Promise<{ config: Config; changes: Changes }> {
   const { sources, config: before } = await loadConfig({ path: paths.config, env })
   const name = wanted['name'] ?? (sources['name'] === 'default' ? defaultName() : undefined)
-  const isUnsized = sources['content.quota_bytes'] === 'default' && !(await exists(paths.key))
+  const isUnsized = sources['content.quota_bytes'] === 'default' && !(await exists(paths.genesis))
   const quota = isUnsized ? await quotaFor(applyConfiguredPaths(paths, before).blocks) : undefined
   const changes = { 'content.quota_bytes': quota, ...wanted, name }
   const { config } = await loadConfig({ path: paths.config, env, flags: changes })
