@@ -22,9 +22,11 @@ describe('several owners', function () {
   }
 
   describe('with one vote each', () => {
+    let ticketOfBeta: string
     before(async () => {
       mesh = await Household.open()
       await mesh.found('desk')
+      ticketOfBeta = (await mesh.did('desk', 'invite', '-q', '--operator', 'beta')).trim()
       await invite('beta')
       await works('beta')
       await invite('gamma')
@@ -124,6 +126,11 @@ describe('several owners', function () {
       await eventually('the last line is there', async () => (await read()).includes(expected.at(-1)!))
       const log = await read()
       expect(expected.filter((text) => !log.includes(text))).to.deep.equal([])
+    })
+
+    it('call the ticket of an operator that has joined used', async () => {
+      const { stderr } = await mesh.kairos('late', 'join', ticketOfBeta, '--profile', 'test')
+      expect(stderr).to.include('E_TICKET_USED')
     })
 
     it('refuse an invitation that cannot work', async () => {

@@ -116,11 +116,14 @@ export class Authority {
     return isPlain && chain.length < MAX_CHAIN_DEPTH && brokenBy(this.#genesis, last, grant) === undefined
   }
 
+  isOtherOperator(cell: string): boolean {
+    return cell !== this.#self.cell && this.#verifier.isOperator(cell)
+  }
+
   /** Also checks that this node is still a member, because a former member's signature is worthless. */
   requireToGive(grant: Grant): void {
     checkChain(this.#genesis, this.#chain, peerIdFromString(this.#self.peerId), this.#clock.now(), ANY_ROOT)
-    const isJoined = grant.cell !== this.#self.cell && this.#verifier.isOperator(grant.cell)
-    if (isJoined)
+    if (this.isOtherOperator(grant.cell))
       throw refuse('E_TICKET_RIGHTS', `${grant.cell} is an operator, and only its own nodes can invite nodes into it`)
     const given = { ...granteeIn(this.#self.cell), rights: this.#givenRights(this.#self.peerId) }
     if (brokenBy(this.#genesis, given, grant) === undefined) return

@@ -421,6 +421,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   async #redeem(ticket: Ticket, remote: PeerId, { name, tpm }: Hello): Promise<Certificate> {
     const record = this.#cell && (await soon(this.#cell))
     this.#authority.requireIssuer(ticket)
+    // A ticket for a new operator has served its purpose once that operator has joined.
+    if (this.#authority.isOtherOperator(ticket.cell)) throw refuse('E_TICKET_USED')
     const grant = { cell: ticket.cell, role: ticket.role, rights: ticket.rights, ...optionalLimit(ticket) }
     this.#authority.requireToGive(grant)
     const subject = remote.toString()

@@ -113,7 +113,7 @@ export const BAD_HELLOS: Record<string, (scene: Scene) => Promise<Hello> | Hello
 /** What only a listener can be asked. */
 export const BAD_TICKETS: typeof BAD_HELLOS = {
   E_TICKET_EXPIRED: ticketed({ expires: NOW }),
-  E_TICKET_RIGHTS: ticketed({ cell: 'beta' }),
+  E_TICKET_RIGHTS: ticketed({ expires: NOW + 100 * 365 * 86_400_000 }),
   E_TICKET_MESH: async (scene) => ticketed({ mesh: meshIdOf((await mesh()).genesis) })(scene),
   // The end of a signature is 0 in one of sixteen.
   E_TICKET_ALTERED: ticketed({}, (bytes) => bytes.set([bytes.at(-1)! ^ 1], bytes.length - 1)),
