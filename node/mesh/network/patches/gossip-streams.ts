@@ -10,20 +10,31 @@ const REOPEN_MS = 1000
 /** The internals of gossipsub's streams, which its types do not expose. */
 interface Streaming {
   streamsOutbound: Map<string, { rawStream: Stream }>
+  /** It never throws. */
   createOutboundStream(peerId: PeerId, connection: Connection): Promise<void>
   /** It does nothing if the connection has ended, or if the peer has a stream. */
   onPeerConnected(peerId: PeerId, connection: Connection): void
 }
 
-/** Replaces each stream that ends while its connection stays open. */
+/** Replaces each stream that ends or cannot be opened, for as long as its connection stays open. */
 export function reopenStreams(pubsub: GossipSub): GossipSub {
   const inner = pubsub as unknown as Streaming
   const open = inner.createOutboundStream.bind(inner)
+  const waiting = new WeakSet<Connection>()
+  const reopen = (connection: Connection): void => {
+    if (waiting.has(connection)) return
+    waiting.add(connection)
+    setTimeout(() => {
+      waiting.delete(connection)
+      inner.onPeerConnected(connection.remotePeer, connection)
+    }, REOPEN_MS).unref()
+  }
   inner.createOutboundStream = async (peerId, connection) => {
     if (inner.streamsOutbound.has(peerId.toString())) return
     await open(peerId, connection)
-    const reopen = (): void => void setTimeout(() => inner.onPeerConnected(peerId, connection), REOPEN_MS).unref()
-    inner.streamsOutbound.get(peerId.toString())?.rawStream.addEventListener('close', reopen, { once: true })
+    const stream = inner.streamsOutbound.get(peerId.toString())?.rawStream
+    if (stream === undefined) reopen(connection)
+    else stream.addEventListener('close', () => reopen(connection), { once: true })
   }
   return pubsub
 }

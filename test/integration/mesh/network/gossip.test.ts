@@ -58,6 +58,13 @@ describe('network: gossip', () => {
     await untilLinked(TOPIC, author, slow)
     const [connection] = author.libp2p.getConnections()
     const stream = author.pubsub.streamsOutbound.get(mesh.seat(1).peerId).rawStream
+    // The peer is still too slow for the first attempt at a new stream.
+    const newStream = connection.newStream.bind(connection)
+    let refusals = 1
+    connection.newStream = (protocols, options) =>
+      String(protocols).includes('meshsub') && refusals-- > 0
+        ? Promise.reject(new Error('timed out'))
+        : newStream(protocols, options)
     for (let burst = 0; burst < 3 && stream.status === 'open'; burst++)
       await Promise.all(Array.from({ length: 40 }, () => author.publish(TOPIC, new Uint8Array(200_000))))
     expect(stream.status).to.equal('aborted')
