@@ -42,7 +42,7 @@ type Started = Running & { advice: string[] }
 
 /** Root who leaves out --path on a server means the machine's node, and not a new one beside it. */
 export async function refuseSecondNode({ paths, service }: Place): Promise<void> {
-  if (process.geteuid?.() !== 0 || service.suffix !== '' || existsSync(paths.key)) return
+  if (process.geteuid?.() !== 0 || service.suffix !== '' || existsSync(paths.genesis)) return
   const unit = (await listMachineUnits(service.env)).find(({ root }) => root !== undefined && root !== paths.root)
   if (unit !== undefined)
     throw new CodedError('E_SERVICE', `this machine already has a node in ${unit.root}, which ${unit.name} runs`, {

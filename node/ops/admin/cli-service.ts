@@ -68,7 +68,7 @@ function keepVerb(group: Command, io: Io): void {
 async function install(io: Io, place: Place, shouldStart: boolean): Promise<void> {
   const { paths, manager } = place
   await define(place)
-  if (!existsSync(paths.key))
+  if (!existsSync(paths.genesis))
     advise(
       io,
       'There is no node yet. Run `kairos up` or `kairos up TICKET`. If the node lies on a drive, mount it and run `kairos service install` again.',
