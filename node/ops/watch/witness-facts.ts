@@ -32,7 +32,7 @@ function findRewritten({ clock }: NodeContext, followed: readonly WitnessRow[]):
       ...OF_WITNESS,
       id: `rewritten/${slug(name)}`,
       text: `${name} signed a journal that contradicts what it had signed before, of which this witness has ${size} entries; it was rewritten, damaged, or restored from an older copy`,
-      action: suggest`ask its operator. After a restore this is expected, and the alert ends a day later; ${command('witness ls', ['--json'])} shows the evidence`,
+      action: suggest`ask its operator whether the node was restored, in which case the alert ends after a day; ${command('witness ls', ['--json'])} shows the evidence`,
       forMs: 0,
     }))
 }

@@ -112,8 +112,8 @@ export class DeferredPins {
       return 'the node submits these pins once its cell works again, and `kairos status` shows what the cell lacks'
     const giveUp = command('pin rm', [errand.cid], { if: 'chosen' })
     return codeOf(error) === 'E_PIN_SHORT'
-      ? suggest`add a member with ${command('invite', ['--role', 'full'])}, or run ${giveUp} and add the content again with a lower --rmin`
-      : suggest`remove the cause, and the node submits the pin again, or give it up with ${giveUp}`
+      ? suggest`add a member with ${command('invite', ['--role', 'full'])}, or remove every pin of this content with ${giveUp}, and add it again with a lower --rmin`
+      : suggest`the node submits the pin again once the cause is removed; ${giveUp} gives up this pin, and any other pin of its content`
   }
 }
 

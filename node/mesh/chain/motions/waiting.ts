@@ -61,7 +61,7 @@ function describeMotion(node: NodeContext, row: MotionRow): Finding[] {
   if (!row.isOwn) return []
   const others = awaited.filter((name) => name !== own?.name)
   const who = others.length > 0 ? someOf(others) : 'the other validators of this cell'
-  const remedy = suggest`their nodes ask them to vote; ${command('validator withdraw', [id], { if: 'chosen' })} takes the motion back`
+  const remedy = suggest`they see the motion in the status of their nodes; ${command('validator withdraw', [id], { if: 'chosen' })} takes the motion back`
   return [awaitingOthers('motion', `"${text}" waits for the vote of ${who} until ${until}`, remedy)]
 }
 
@@ -74,7 +74,7 @@ function describeAdmission({ chain, membership: { self }, privateKey }: NodeCont
   const mover = motion && chain.state.operators.find(({ members }) => includesKey(members, motion.by))
   if (row?.state === 'open') {
     const message = `${self.cell} waits for the vote of ${someOf(row.awaited)} to become an operator, until ${formatDeadline(row)}`
-    const remedy = `keep this node running; the operators’ nodes ask them to vote on the motion ${shortId(row.id)}`
+    const remedy = `keep this node running; the operators see the motion ${shortId(row.id)} in the status of their nodes`
     const finding = awaitingOthers('admission', message, remedy)
     return row.awaited.every((name) => name === mover?.name) ? asUnknown(finding) : finding
   }
