@@ -165,6 +165,11 @@ function takeOver(problem: string, { self, refusals }: RunningFacts, cell: CellF
     silent.length === 1
       ? suggest` If it does not start because its stores are damaged, run ${recoverWith(['--keep', self.name], { if: 'damaged' })} here first.`
       : ''
+  // A node that reaches no fellow cannot tell a lost cell from one that has gone on, which a new generation would split.
+  const ways =
+    cell.fellows.length === 0
+      ? suggest` ${ifReplaced}${ifLost}${ifDamaged}`
+      : suggest`${ifLost}${ifDamaged} ${ifReplaced}`
   if (namesNobody(request) && !mayPresume(request))
     return planOf({
       problems: [problem],
@@ -175,8 +180,7 @@ function takeOver(problem: string, { self, refusals }: RunningFacts, cell: CellF
             ]
           : [
               ...warnOfRemoval(cell),
-              suggest`${startThem(away)}, or use ${connectTo(onNodes(...listNames(away)))} if an address has changed.${ifLost}${ifDamaged}`,
-              ifReplaced,
+              suggest`${startThem(away)}, or use ${connectTo(onNodes(...listNames(away)))} if an address has changed.${ways}`,
             ],
       outlook: 'stuck',
     })
