@@ -147,6 +147,10 @@ export function createFeature(world: World): Feature {
     },
     /** The manual says to watch the successor until it no longer names the replacement. */
     async review() {
+      // A node that still leads after the loss of its successor, with no other machine left, can no longer be replaced.
+      for (const { state, replaces: old } of world.nodes)
+        if (state === 'lost' && old?.mayBeOut && world.fullNodes(old.cell).every((one) => one === old))
+          old.mayBeOut = (await world.get(old, 'cell'))?.role !== 'leader'
       const complaints: Complaint[] = []
       for (const node of world.members()) {
         if (await concludes(node)) continue
