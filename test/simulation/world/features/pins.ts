@@ -76,14 +76,13 @@ export function createFeature(world: World): Feature {
     const content = name.padEnd(SIZES[size], '.')
     const command = `add - --pin ${waits ? '--wait ' : ''}--rmin ${copies} --rmax ${copies} --timeout 20s`
     const { ok, rows } = await world.type(node, command, { input: content })
-    const { pin } = rows.find((row) => row.pin) ?? {}
     // Without a quorum, `add` succeeds and says that nothing is pinned yet.
-    if (!ok || !pin) return
+    if (!ok || rows.some((row) => row.pending)) return
     const receipt = Object.assign(await world.acknowledge(node), { isExported: true })
     pins.add({
       name,
       content,
-      cid: pin.cid,
+      cid: rows[0].cid,
       receipt,
       confirmed: waits ? Number(copies) : 1,
       struck: new Set(),
