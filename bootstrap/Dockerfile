@@ -12,7 +12,7 @@ COPY package.json package-lock.json ./
 # or an editor reads is half of the packages.
 RUN npm ci --omit=dev --omit=optional --ignore-scripts --no-audit --no-fund --no-update-notifier \
   && find node_modules -type f \( -name '*.map' -o -name '*.d.ts' -o -name '*.d.cts' -o -name '*.d.mts' \
-    -o -iname 'readme*' -o -iname 'changelog*' -o -name '*.min.js' \) -delete \
+    -o -iname 'readme*' -o -iname 'changelog*' \) -delete \
   && find node_modules/classic-level/prebuilds -mindepth 1 -maxdepth 1 ! -name 'linux*' -exec rm -rf {} +
 
 FROM $BASE AS sources

@@ -26,7 +26,7 @@ export const PACKAGE_VERSION = manifest.version
 
 /** Only compilers, editors and tests read these, or they are for other systems. */
 const UNUSED_FILES = [
-  '**/*.{map,d.ts,d.cts,d.mts,min.js,pem}',
+  '**/*.{map,d.ts,d.cts,d.mts,pem}',
   '**/{README,readme,CHANGELOG,changelog}*',
   'classic-level/{deps,prebuilds/!(linux-x64)}',
 ]
@@ -112,8 +112,10 @@ function layProgram(layer: string, version: string): void {
 
 /** Installs the versions of the lock file. No install script has to run, because classic-level comes with its binary. */
 function libraries(cache: string): string {
-  const lock = createHash('sha256').update(readFileSync(join(ROOT, 'package-lock.json')))
-  return cached(cache, 'libraries', lock.digest('hex'), (folder) => {
+  const inputs = createHash('sha256')
+    .update(readFileSync(join(ROOT, 'package-lock.json')))
+    .update(UNUSED_FILES.join())
+  return cached(cache, 'libraries', inputs.digest('hex'), (folder) => {
     mkdirSync(folder, { recursive: true })
     for (const name of ['package.json', 'package-lock.json']) copyFileSync(join(ROOT, name), join(folder, name))
     run(
