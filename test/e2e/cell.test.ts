@@ -176,10 +176,12 @@ describe('a cell of three containers whose clients write and read all the time',
     await isSound()
   })
 
-  it('goes on while it is upgraded from the last release, and back', async () => {
+  it('goes on while two members are upgraded from the last release and go back, and then all are upgraded', async () => {
     buildReleased()
     await open(RELEASED)
-    for (const image of [TODAY, RELEASED]) for (const name of cell.names) await replace(name, image)
+    // The way back closes once every member has run today's release.
+    for (const image of [TODAY, RELEASED]) for (const name of cell.names.slice(1)) await replace(name, image)
+    for (const name of cell.names) await replace(name, TODAY)
     await isSound()
   })
 })
