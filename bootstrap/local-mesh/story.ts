@@ -4,7 +4,7 @@ import type { PinStatusDocument } from '../../node/files/pins/schemas.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
 import { rest } from '../../protocols/shared/pause.ts'
 import { kairos } from './cli.ts'
-import { documentAt } from './client.ts'
+import { askNode, documentAt } from './client.ts'
 import { listGlyphs, pinGlyphs } from './glyphs.ts'
 import { SIGNAL } from './plan.ts'
 import type { PlacedNode } from './prepare.ts'
@@ -100,7 +100,8 @@ export class Story {
 
   async #shareSources({ path, cell }: PlacedNode): Promise<Sight> {
     const cid = await this.#kairos('add', '-Q', SOURCES, '--name', SHARED_PIN, '--share', cell, '--wait')
-    await kairos(path, ['cat', cid.trim()], this.#stop)
+    // In containers, a command would reach only this story's own node.
+    await askNode(path, `cat?path=${cid.trim()}`, undefined, { signal: this.#stop })
     return { text: `${SHARED_PIN} is shared, and ${cell} has read it.`, command: 'share ls' }
   }
 
