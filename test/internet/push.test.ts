@@ -25,8 +25,13 @@ describe('notifications in Firefox', () => {
     child.send([command, argument])
     return (await once(child, 'message'))[0].value
   }
-  const until = (expression: string, words: string) =>
-    eventually(`Firefox shows "${words}"`, async () => (await firefox('evaluate', expression))?.includes(words))
+  async function until(expression: string, words: string): Promise<void> {
+    let shown
+    const isShown = async () => (shown = await firefox('evaluate', expression))?.includes(words)
+    await eventually(`Firefox shows "${words}"`, isShown).catch((error) => {
+      throw new Error(`${error.message}, but it shows ${JSON.stringify(shown)}`)
+    })
+  }
   const says = (words: string) => until(`document.querySelector('push-switch')?.textContent`, words)
   async function click(label = 'Turn notifications'): Promise<void> {
     const button = `[...document.querySelectorAll('button:enabled')].find((one) => (one.ariaLabel ?? one.textContent).includes('${label}'))`

@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import type { Agent } from 'node:http'
 import { connect, isIP, type Socket } from 'node:net'
-import { connect as connectTls } from 'node:tls'
+import { connect as connectTls, type TLSSocket } from 'node:tls'
 import { isPublicAddress } from '../../mesh/network/index.ts'
 
 const MAX_ADDRESSES = 4
@@ -55,13 +55,23 @@ export function dialOnlyPublic(agent: Agent, { hostname, port }: URL, transport:
   const host = hostname.replace(/^\[|\]$/g, '')
   agent.createConnection = (_options, done) => {
     dialPublic(host, Number(port || 443), transport)
-      .then((socket) => connectTls({ socket, host, ...(isIP(host) === 0 && { servername: host }) }))
+      .then((socket) => startTls(socket, host))
       .then(
         (socket) => done!(null, socket),
         (error: Error) => done!(error, undefined as never),
       )
     return undefined
   }
+}
+
+/**
+ * Node's HTTP client resets a connected socket on which bytes are waiting, and on a busy machine the server's handshake
+ * comes that early. So the socket counts as connecting, which delays the handshake until the request has the socket.
+ */
+function startTls(socket: Socket, host: string): TLSSocket {
+  Object.assign(socket, { connecting: true })
+  setImmediate(() => Object.assign(socket, { connecting: false }).emit('connect'))
+  return connectTls({ socket, host, ...(isIP(host) === 0 && { servername: host }) })
 }
 
 function notPublic(address: string): Error {
