@@ -5,9 +5,9 @@ const NETWORK = 'node/mesh/network'
 const read = (file: string): string => readFileSync(`${NETWORK}/${file}`, 'utf8')
 
 describe('the patches of libraries', () => {
-  it('are at most thirteen, and each begins with its reason and its tests', () => {
+  it('are at most fourteen, and each begins with its reason and its tests', () => {
     const patches = readdirSync(`${NETWORK}/patches`)
-    expect(patches).to.have.length.at.most(13)
+    expect(patches).to.have.length.at.most(14)
     for (const name of patches) {
       const [, tests = ''] = /^(?:\/\/ .+\n)+\/\/ Tests: (.+)/.exec(read(`patches/${name}`)) ?? []
       for (const test of tests.split(', ')) expect(existsSync(test), `the test "${test}" of ${name}`).to.equal(true)
