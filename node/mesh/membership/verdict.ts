@@ -251,7 +251,9 @@ function isFounded({ facts, chain, questions }: Hearing, isVoid: boolean): boole
 
 function hasLineage({ facts, chain, lineage }: Hearing, claimed: Member): boolean {
   const [{ self, genesis, ownChain }, { peerId, cell }] = [facts, claimed]
-  const isOnlyWay = isFellow(self, claimed) && !facts.isExpired && isCutOff(facts, peerId)
+  // A new relay may be the only way to those who could confirm it.
+  const leadsToCell = isFellow(self, claimed) || (claimed.role === 'relay' && cell === self.cell)
+  const isOnlyWay = leadsToCell && !facts.isExpired && isCutOff(facts, peerId)
   if (!isOnlyWay && !wasLost(facts, chain)) return false
   const isGone = (one: string): boolean => facts.isRevoked(one, cell) || facts.findEntry(cell, one)?.status === 'left'
   const isKnown = (one: string): boolean => {

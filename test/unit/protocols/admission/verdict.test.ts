@@ -132,6 +132,22 @@ describe('admission: the verdict on a table of facts', () => {
     expect([ask(undefined), ask(facts.findEntry('alpha', guest.id))]).to.eql(['unproven', 'member'])
   })
 
+  it('lets a node that is cut off accept a new relay from a signer whose grant it has not learned', async () => {
+    const [voter, stranger] = [await identity(), await identity()]
+    const site = { ...listFacts(), ...reach(5000), hasState: () => false, signersOf: () => [voter.id] }
+    const ask = async (issuer, grant, facts = {}) => {
+      const chain = [await certify(m, issuer, guest, grant)]
+      return judge({ ...site, ...facts }, { peer: guest.peerId, chain, lineage: [], answers: new Map() }).kind
+    }
+    const connected = [{ peerId: voter.id, cell: 'alpha' }]
+    expect(await ask(voter, { role: 'relay' })).to.equal('unchecked')
+    expect(await ask(voter, { role: 'light' })).to.equal('unproven')
+    expect(await ask(stranger, { role: 'relay' })).to.equal('unproven')
+    expect(await ask(voter, { role: 'relay' }, { readReach: () => ({ onlineMs: 5000, connected }) })).to.equal(
+      'unproven',
+    )
+  })
+
   it('stops rather than admit a key that the facts call revoked in the meantime', () => {
     let looks = 0
     const facts = { ...listFacts(), isRevoked: () => looks++ > 0 }
