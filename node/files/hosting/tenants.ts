@@ -115,7 +115,11 @@ export class Tenants {
       edit.update({ endsAt: isNow || roots === 0 ? earliest() : (endsAt ?? edit.retain(cell, latest())) })
       return edit.tenant
     })
-    await this.#expire(cell, signal)
+    if (isNow || tenant.roots === 0) {
+      // A count that searches for a lost block would hold the lock until its timeout.
+      await this.#locks.takeOver(cell, new CodedError('E_HOST_DENIED', `${cell} has been removed`), async () => {})
+      await this.#expire(cell, signal)
+    }
     return tenantDocumentOf(cell, tenants.get(this.#state.tree, cell) ?? { ...tenant, roots: 0, usedBytes: 0 })
   }
 
@@ -134,10 +138,10 @@ export class Tenants {
     const lease = content.local.hold()
     const get: GetBlock = (block, ended) => lease.add(block).then(() => fetch(block, ended))
     try {
-      await this.#locks.run(cell, signal, () => this.#catchUp(cell, signal))
+      await this.#locks.run(cell, signal, (signal) => this.#catchUp(cell, signal))
       const { version } = ledger
       const first = await this.#fetchWithin(cell, cid, get, signal)
-      await this.#locks.run(cell, signal, async () => {
+      await this.#locks.run(cell, signal, async (signal) => {
         for (let isDone = false; !isDone;) {
           const counted = await this.#catchUp(cell, signal)
           const addition = ledger.version === version ? first : await ledger.measure(cid, { get, signal })
@@ -235,7 +239,7 @@ export class Tenants {
 
   /** `dueAt` moves on last, so a crash in between repeats the recount. */
   async #expire(cell: string, signal: AbortSignal): Promise<void> {
-    await this.#locks.run(cell, signal, async () => {
+    await this.#locks.run(cell, signal, async (signal) => {
       const now = await this.#timeToDropBy()
       while (await this.edit(cell, (edit) => dropDue(edit, now))) signal.throwIfAborted()
       const ledger = this.#ledgerOf(cell)
