@@ -121,7 +121,7 @@ const OF_OTHERS =
 /** The program's name where any other verb follows. */
 const OWN_COMMAND = new RegExp(`(?<=^|[ \`(])kairos(?= [a-z])(?! (${OF_OTHERS})\\b)`, 'g')
 /** Words that send a command to another machine, as in "ask its operator to run `…`" and "`…` on a full node". */
-const ELSEWHERE_BEFORE = /\b(ask \w+( other)?|another|each) operator\b[^;.,`]*$/i
+const ELSEWHERE_BEFORE = /\b((ask its|ask the other|another|each) operator|ask the operator of)\b[^;.,`]*$/i
 const ELSEWHERE_AFTER = /^( prints| shows)? (there\b|on (?!this\b))/
 
 export function forThisNode(io: Pick<Io, 'flags' | 'env'>, advice: string): string {

@@ -26,6 +26,7 @@ describe('advice for a node that was named with --path', () => {
   for (const text of [
     'start it, or ask its operator to; `kairos peers` shows why',
     'ask the operator of b to share it, or stop following it: `kairos pin rm @a`',
+    'ask the operator for a new token: `kairos token create`',
     'run `kairos doctor` on this node',
     'run kairos doctor',
   ])
