@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
@@ -13,6 +14,8 @@ const MAX_CRASHES = 3
 const MAX_WAITING = 32
 const CRASH_WINDOW_MS = 60_000
 const MAX_LOADED = 64
+/** The longest wait for the end of an engine that has failed a request. */
+const DYING_MS = 1000
 
 interface PoolInit {
   memoryBytes: number
@@ -88,6 +91,10 @@ export class Pool {
     signal.addEventListener('abort', leave)
     try {
       yield* (await unlessAborted(entry.loading, signal)).run(job, signal)
+    } catch (error) {
+      if (codeOf(error) !== 'E_ENGINE' || entry.engine === undefined) throw error
+      // An engine that dies breaks its connections first. Until its end is known, the caller's next request would go to it.
+      throw await Promise.race([entry.engine.ended, sleep(DYING_MS, error, { ref: false })])
     } finally {
       signal.removeEventListener('abort', leave)
       leave()

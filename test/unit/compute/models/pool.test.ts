@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { expect } from 'chai'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Pool } from '../../../../node/compute/models/pool.ts'
@@ -12,13 +13,16 @@ const modelOf = (name: string, size = 40) => ({
   manifest: { task: 'embedding', files: { a: { size } } },
 })
 
-/** The engines answer when the job's `held` resolves. That of the model `broken` does not start. */
+/** The engines answer when the job's `held` resolves. That of the model `broken` does not start, and the answer `die` ends one. */
 function poolOf(idleMs = 60_000) {
   const start = async ({ name }) => {
     if (name === 'broken') throw new CodedError('E_ENGINE', 'it has crashed')
     const { promise: ended, resolve } = Promise.withResolvers()
     async function* run(job) {
-      yield { answer: await job.held }
+      const answer = await job.held
+      if (answer !== 'die') return yield { answer }
+      void setImmediate(new CodedError('E_ENGINE', 'it has ended')).then(resolve)
+      throw new CodedError('E_ENGINE', 'it has interrupted its answer')
     }
     return { pid: 1, ended, stop: async () => resolve(undefined), run }
   }
@@ -65,6 +69,12 @@ describe('the loaded models of a node', () => {
     held.resolve(1)
     expect(new Set(await Promise.all(asked))).to.deep.equal(new Set(['ok']))
     expect(pool.list()[0]).to.include({ running: 0, waiting: 0 })
+  })
+
+  it('are unloaded before a request learns that their engine has died', async () => {
+    const { ask, states } = poolOf()
+    expect([await ask(modelOf('a'), 'die'), states()]).to.deep.equal(['E_ENGINE', []])
+    expect(await ask(modelOf('a'))).to.equal('ok')
   })
 
   it('are failing after three crashes', async () => {
