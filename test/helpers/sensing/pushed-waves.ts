@@ -27,7 +27,8 @@ export class PushedWaves {
 
   /** Adds the signal at each site, and then begins with the readings of the last `BACKLOG_S` seconds. */
   async start(waves: Record<string, Wave>, flags: string[] = []): Promise<void> {
-    const add = ['signal', 'add', 'mains', '--push', '--rhythm', '50Hz', '--rate', `${1000 / this.#stepMs}`, '--chain']
+    const rhythm = flags.includes('--rhythm') ? [] : ['--rhythm', '50Hz']
+    const add = ['signal', 'add', 'mains', '--push', ...rhythm, '--rate', `${1000 / this.#stepMs}`, '--chain']
     const secrets = new Map<string, string>()
     for (const site of Object.keys(waves))
       secrets.set(site, (await this.#stage.did(site, [...add, '--times', 'utc', ...flags, '-q'])).trim())
