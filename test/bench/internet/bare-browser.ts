@@ -3,6 +3,9 @@ import type { Readable, Writable } from 'node:stream'
 import { findChromium } from '../../browser/chromium.ts'
 import type { Host } from '../../internet/harness/index.ts'
 
+/** The longest wait for an element, which covers the upload of a large file. */
+const FIND_MS = 600_000
+
 export type BareBrowser = Awaited<ReturnType<typeof bareBrowserOn>>
 
 /** Playwright makes the browser copy each WebSocket message to it, which costs time and memory. This only sends commands. */
@@ -38,14 +41,16 @@ export async function bareBrowserOn(host: Host, spki: string) {
     group: child.pid!,
     /** Waits until an element has this text, and then runs `then` on it. @returns the id of the element */
     async find(selector: string, text: string, then = ''): Promise<string> {
-      const expression = `new Promise(function look(resolve) {
+      const expression = `new Promise(function look(resolve, reject) {
         const found = [...document.querySelectorAll('${selector}')].find((one) => one.textContent.includes('${text}'))
-        if (found === undefined) setTimeout(look, 50, resolve)
-        else resolve((found${then}, found))
+        if (found !== undefined) resolve((found${then}, found))
+        else if (Date.now() > ${Date.now() + FIND_MS}) reject(document.body.innerText)
+        else setTimeout(look, 50, resolve, reject)
       })`
       for (;;) {
         // A navigation ends the call without a result.
         const answer = await send('Runtime.evaluate', { expression, awaitPromise: true, userGesture: true })
+        if (answer?.exceptionDetails) throw new Error(`the page shows no "${text}", but: ${answer.result.value}`)
         if (answer !== undefined) return answer.result.objectId
       }
     },

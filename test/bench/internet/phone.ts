@@ -44,7 +44,8 @@ const pidsOn = (host: Host): number[] =>
   execFileSync('ip', ['netns', 'pids', host.id], { encoding: 'utf8' }).split('\n').filter(Boolean).map(Number)
 
 async function joinWith(browser: BareBrowser, url: string): Promise<void> {
-  await browser.send('Page.navigate', { url })
+  const { errorText } = await browser.send('Page.navigate', { url })
+  if (errorText !== undefined) throw new Error(`the page did not load: ${errorText}`)
   await browser.find('button.main', 'Join', '.click()')
   await browser.find('button.entry', '0.jpg')
 }
