@@ -120,29 +120,20 @@ const OF_OTHERS =
   'help|id|invite|genesis|init --founder|epoch ls -l|(epoch|journal) export|(journal|name) prove|recover --copy'
 /** The program's name where any other verb follows. */
 const OWN_COMMAND = new RegExp(`(?<=^|[ \`(])kairos(?= [a-z])(?! (${OF_OTHERS})\\b)`, 'g')
-/** Words that send a command to another machine, as in "ask its operator to run `…`" and "`…` on a full node". */
-const ELSEWHERE_BEFORE = /\b((ask its|ask the other|another|each) operator|ask the operator of)\b[^;.,`]*$/i
-const ELSEWHERE_AFTER = /^( prints| shows)? (there\b|on (?!this\b))/
 
+/** Puts `--path` into the commands of a piece of advice: without it they would ask, or make, another node. */
 export function forThisNode(io: Pick<Io, 'flags' | 'env'>, advice: string): string {
-  return asTypedHere(io, { text: advice, actions: [] })
+  return advice.replace(OWN_COMMAND, () => programOfThisNode(io))
 }
 
-/**
- * Puts `--path` into the commands of a piece of advice: without it they would ask, or make, another node. The commands for
- * other machines stay as they are. An action names its place, and otherwise the words around the command do.
- */
+/** Like `forThisNode`, but the commands for other machines stay as they are. */
 export function asTypedHere(io: Pick<Io, 'flags' | 'env'>, { text, actions }: Advice): string {
   const unseen = actions.flatMap((one) => (one.from ? [one.from, one] : one))
-  return text.replace(/`[^`]*`|[^`]+/g, (part, at: number) => {
+  return text.replace(/`[^`]*`|[^`]+/g, (part) => {
     // One command can be meant for several places, and the actions are in the order of the text.
     const [first, second] = unseen.filter((one) => formatCommand(one) === part)
     if (second !== undefined) unseen.splice(unseen.indexOf(first!), 1)
-    const isElsewhere =
-      first === undefined
-        ? ELSEWHERE_BEFORE.test(text.slice(0, at)) || ELSEWHERE_AFTER.test(text.slice(at + part.length))
-        : first.on !== 'here'
-    return isElsewhere ? part : part.replace(OWN_COMMAND, () => programOfThisNode(io))
+    return first === undefined || first.on === 'here' ? forThisNode(io, part) : part
   })
 }
 

@@ -1,6 +1,7 @@
 // The line that one operator prints and the others accept. It carries no authority: each of them decides for itself.
 import { hash } from 'node:crypto'
 import { z } from 'zod'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
 const cellName = z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/)
@@ -65,7 +66,7 @@ export function readLine(meshId: string, line: string): Terms {
   })
   if (data !== undefined && check === checkOf(meshId, body)) return data
   throw new CodedError('E_INVALID_INPUT', 'the line is incomplete or mistyped, or it belongs to another mesh', {
-    hint: 'ask the other operator for the whole line that `kairos recover` prints there',
+    hint: suggest`ask the other operator for the whole line that ${command('recover', [], { on: 'cells' })} prints there`,
   })
 }
 

@@ -1,3 +1,4 @@
+import { command, onNodes, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { beginPeriod, claimUntil } from '../../files/pins/index.ts'
@@ -101,7 +102,7 @@ async function requireRoots(node: NodeContext, view: View, signal: AbortSignal):
   const names = await membersWhere(node, awakeOf(view), (answer) => answer?.root === null && !answer.wouldAdopt, signal)
   if (names.length > 0)
     throw new CodedError('E_UPDATE_UNTRUSTED', `no root of trust has been chosen on ${names.join(', ')}`, {
-      hint: 'run `kairos update trust root.json` there, and apply the release again',
+      hint: suggest`run ${command('update trust', ['root.json'], onNodes(...names))} there, and apply the release again`,
     })
 }
 

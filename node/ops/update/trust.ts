@@ -58,7 +58,7 @@ export class Trust {
     if (this.wouldAdopt && agreed !== undefined) await this.choose(agreed)
     if (this.#own !== undefined) return this.#own
     throw new CodedError('E_UPDATE_UNTRUSTED', 'no root of trust has been chosen on this node', {
-      hint: 'run `kairos update trust root.json` on this node first',
+      hint: 'run `kairos update trust root.json` on it first',
     })
   }
 }
