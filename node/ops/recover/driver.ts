@@ -82,7 +82,7 @@ async function fetchLines(io: Io, given: readonly string[] | undefined): Promise
     const words = typed.splice(0, 5).join('-')
     if (!REQUEST_WORDS.test(words))
       throw new CodedError('E_INVALID_INPUT', `${words} is neither five words nor a whole line`, {
-        hint: 'give the words that `kairos status` shows, or the line that `kairos recover` prints at the other operator',
+        hint: suggest`give the words that ${command('status')} shows, or the line that ${command('recover', [], { on: 'cells' })} prints at the other operator`,
       })
     lines.push((await createClient(io).ask(fetchRequest, { words })).line)
   }
