@@ -117,8 +117,11 @@ export class Tenants {
     })
     if (isNow || tenant.roots === 0) {
       // A count that searches for a lost block would hold the lock until its timeout.
-      await this.#locks.takeOver(cell, new CodedError('E_HOST_DENIED', `${cell} has been removed`), async () => {})
-      await this.#expire(cell, signal)
+      const reason = new CodedError(
+        'E_HOST_DENIED',
+        `${this.#node.membership.self.cell} does not host ${cell} any more`,
+      )
+      await this.#locks.takeOver(cell, reason, () => this.#expire(cell, signal))
     }
     return tenantDocumentOf(cell, tenants.get(this.#state.tree, cell) ?? { ...tenant, roots: 0, usedBytes: 0 })
   }
@@ -167,7 +170,8 @@ export class Tenants {
     const now = await this.#timeToDropBy()
     if (!this.#state.isLeader) return
     for (const [cell, { endsAt, dueAt }] of tenants.entries(this.#state.tree).toArray())
-      if (Math.min(endsAt ?? Infinity, dueAt ?? Infinity) <= now) await this.#expire(cell, signal)
+      if (Math.min(endsAt ?? Infinity, dueAt ?? Infinity) <= now)
+        await this.#locks.run(cell, signal, (signal) => this.#expire(cell, signal))
   }
 
   /** Retention times that began while the clock was unconfirmed begin again before anything is dropped by a trusted time. */
@@ -237,19 +241,17 @@ export class Tenants {
     })
   }
 
-  /** `dueAt` moves on last, so a crash in between repeats the recount. */
+  /** The caller holds the tenant's lock. `dueAt` moves on last, so a crash in between repeats the recount. */
   async #expire(cell: string, signal: AbortSignal): Promise<void> {
-    await this.#locks.run(cell, signal, async (signal) => {
-      const now = await this.#timeToDropBy()
-      while (await this.edit(cell, (edit) => dropDue(edit, now))) signal.throwIfAborted()
-      const ledger = this.#ledgerOf(cell)
-      if (tenants.get(this.#state.tree, cell) === undefined) return ledger.clear()
-      const counted = await this.#catchUp(cell, signal)
-      await this.edit(cell, (edit) => {
-        if (edit.tenant?.added !== counted.added) return
-        const ends = holdsOf(edit.tree, cell).reduce((first, { endsAt }) => Math.min(first, endsAt ?? first), Infinity)
-        edit.update({ usedBytes: ledger.bytes, dueAt: ends === Infinity ? null : ends })
-      })
+    const now = await this.#timeToDropBy()
+    while (await this.edit(cell, (edit) => dropDue(edit, now))) signal.throwIfAborted()
+    const ledger = this.#ledgerOf(cell)
+    if (tenants.get(this.#state.tree, cell) === undefined) return ledger.clear()
+    const counted = await this.#catchUp(cell, signal)
+    await this.edit(cell, (edit) => {
+      if (edit.tenant?.added !== counted.added) return
+      const ends = holdsOf(edit.tree, cell).reduce((first, { endsAt }) => Math.min(first, endsAt ?? first), Infinity)
+      edit.update({ usedBytes: ledger.bytes, dueAt: ends === Infinity ? null : ends })
     })
   }
 
