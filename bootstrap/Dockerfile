@@ -28,7 +28,7 @@ COPY . .
 RUN node bootstrap/build/page.js && node -e "import('./bootstrap/build/bundle.js').then(({ bundle }) => bundle())"
 
 FROM $BASE
-ARG VERSION=0.9.0
+ARG VERSION=0.10.0
 LABEL org.opencontainers.image.title="Kairos" \
   org.opencontainers.image.description="A node of a peer-to-peer mesh" \
   org.opencontainers.image.version="$VERSION" \

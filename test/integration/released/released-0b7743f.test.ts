@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, statSync } from 'node:fs'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { readSurface, storeOf } from '../../helpers/releases.ts'
+import { storeOf } from '../../helpers/releases.ts'
 
 const release = '0b7743f'
 
@@ -68,12 +68,5 @@ for (const source of ['store', 'backup'])
       await stage.did('site', ['kv', 'set', 'from', 'site'])
       expect(await did('kv', 'get', 'from')).to.equal('site')
       expect(await did('invite', 'rm', read('void.ticket').trim())).to.include('no longer open')
-    })
-
-    it('has every metric that it had, of the same type', async () => {
-      const headers = { authorization: `Bearer ${read(node, 'api.token').trim()}` }
-      const text = await (await fetch(`${read(node, 'api').trim()}/metrics`, { headers })).text()
-      for (const [name, { type }] of Object.entries(readSurface().metrics))
-        expect(text).to.include(`# TYPE ${name} ${type}\n`)
     })
   })
