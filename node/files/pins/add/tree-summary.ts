@@ -28,3 +28,8 @@ export class TreeSummary {
     for (const text of this.leftOut) stderr.write(`warning: ${printable(text)}\n`)
   }
 }
+
+/** Unlike a note, this is also printed with `-q`. */
+export function warn(io: Io, text: string): void {
+  io.stderr.write(`warning: ${printable(text)}\n`)
+}
