@@ -10,7 +10,7 @@ import { inTurns, median, type Figure, type Report } from './figure.ts'
 import { readCpuMs } from './cpu-time.ts'
 import { residentMb } from './resident.ts'
 
-const RELEASE = { commit: LAST_RELEASE, version: '0.8.0' }
+const RELEASE = { commit: LAST_RELEASE, version: '0.9.0' }
 const STARTS = { program: 15, library: 7 }
 /** A calm node shrinks its heap after 20 s. */
 const IDLE_MS = 35_000

@@ -13,6 +13,7 @@ export const RELEASES: readonly string[] = [
   '0ff44b8',
   '69ccb81',
   '0b7743f',
+  '02169d5',
 ]
 
 /**

@@ -5,11 +5,11 @@ import { CID } from 'multiformats/cid'
 import { decodeExport, readEpoch } from '../../../consensus/light/file.ts'
 import { freePort } from '../../helpers/ports.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
-import { RELEASES, storeOf } from '../../helpers/releases.ts'
+import { storeOf } from '../../helpers/releases.ts'
 
 const TODAY = { arithmetic: 'sites', summaries: true, events: true, clocks: true }
 const FOUR = ['alpha', 'beta', 'gamma', 'delta']
-/** The validators of each store, an old proof, and the reference that the mesh must end with. */
+/** The validators of each store from before version 9, an old proof, and the reference that the mesh must end with. */
 const STORES = {
   '6a3f853': [['one'], 'epoch.kairos', 'oscillator'],
   '5d40c5f': [['one'], 'epoch.kairos', 'oscillator'],
@@ -84,9 +84,8 @@ describe('the switch of a stored chain to today’s rules', () => {
     return verify(node, 'latest.proof')
   }
 
-  for (const release of RELEASES)
+  for (const [release, [nodes, proof, reference]] of Object.entries(STORES))
     it(`comes by itself to the store of ${release}, whose proofs still verify`, async () => {
-      const [nodes, proof, reference] = STORES[release]
       unpack(storeOf(release))
       await start(nodes)
       const policy = await awaitSwitch(nodes[0])
