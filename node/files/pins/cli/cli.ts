@@ -19,7 +19,6 @@ import {
   showPinStatus,
   planRepairs,
   recoverPins,
-  verifyPin,
   type PinPage,
 } from '../routes.ts'
 import type {
@@ -36,6 +35,7 @@ import { createClient, type Client } from '../../../base/cli/client.ts'
 import { advise, noteCut, widthOf, type Io } from '../../../base/cli/io.ts'
 import { pinText, pinsText, remainingText, statusText, planText } from '../text.ts'
 import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, type WaitFlags } from './cli-flags.ts'
+import { registerVerify } from './cli-verify.ts'
 import { showWaiting } from './cli-waiting.ts'
 import { contentPath, isNamed } from '../../../../protocols/shared/content-path.ts'
 import { followName, unfollowName } from '../follow-routes.ts'
@@ -47,7 +47,6 @@ import { askRole, noteOwnView, type OwnView } from '../../../base/cli/own-view.t
 import { staleFlag } from '../../../base/cli/stale.ts'
 import { counted, printable, shellWord } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
-import { showVerify } from '../../content/index.ts'
 import { peerFlag } from '../../../base/cli/peer-flag.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 
@@ -486,18 +485,6 @@ function registerRecover(pin: Command, io: Io): void {
     }),
     text: ({ recovered }) => `${recovered} ${recovered === 1 ? 'is' : 'are'} tried again`,
   })
-}
-
-function registerVerify(pin: Command, io: Io): void {
-  const command = pin
-    .command('verify <cid>')
-    .description('check the hash of every local block of a pin; exit code 5 if one is damaged or missing')
-    .option('--repair', 'fetch damaged or missing blocks from other nodes')
-    .action(async (text: string, { repair }: { repair?: true }) => {
-      const client = createClient(io)
-      await showVerify(io, client.rows(verifyPin, { path: await contentMeant(client, text), repair }))
-    })
-  examples(command, `kairos pin verify ${CID} --repair`)
 }
 
 function registerPlan(pin: Command, io: Io): void {
