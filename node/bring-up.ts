@@ -11,7 +11,6 @@ import { createIo, type Io } from './base/cli/io.ts'
 import { atWorkplace } from './base/cli/workplace.ts'
 import { loadConfig, writeConfig } from './base/config/node-config.ts'
 import { applyConfiguredPaths, resolvePaths } from './base/config/paths.ts'
-import { requireNodeVersion } from './base/host/node-version.ts'
 import { requireOwner } from './base/system/owner.ts'
 import { createLog, type NodeLog } from './base/telemetry/log.ts'
 import { setUp, type SetUpFlags } from './mesh/membership/cli/set-up.ts'
@@ -53,7 +52,6 @@ async function bringUp(
   prepare: (io: Io) => ReturnType<typeof setUp>,
   addresses: string[] = [],
 ): Promise<KairosNode> {
-  requireNodeVersion(process.versions.node)
   if (typeof options?.path !== 'string' || options.path === '')
     throw new CodedError('E_USAGE', 'a node needs a directory', { hint: "give one, as in { path: './node' }" })
   const { log = createLog({ level: 'error', format: 'terminal' }), passphrase } = options

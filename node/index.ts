@@ -13,6 +13,8 @@
  */
 // oxlint-disable-next-line import/no-unassigned-import -- it refuses to run from a bundle
 import './app/library/unbundled.ts'
+// oxlint-disable-next-line import/no-unassigned-import -- it refuses an old Node
+import './base/host/node-version.ts'
 
 export { foundMesh, joinMesh, openNode } from './embed.ts'
 export type * from './app/library/node/options.ts'

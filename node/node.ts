@@ -5,7 +5,6 @@ import { applyConfiguredPaths } from './base/config/paths.ts'
 import { optionalService, type Diagnosis } from './base/host/feature.ts'
 import type { Scheduler } from './base/host/scheduler.ts'
 import type { NodeContext } from './base/host/node-context.ts'
-import { requireNodeVersion } from './base/host/node-version.ts'
 import { loadCommands } from './mesh/cell/command-table.ts'
 import { createOperations, type Operations } from './app/start/operations.ts'
 import type { HeliaOptions, NodeHelia } from './app/library/helia/helia.ts'
@@ -46,7 +45,6 @@ export interface RunningNode {
  * @throws {CodedError} the first failure, with the name of the service. Services that had started are stopped again.
  */
 export async function startNode(init: NodeInit): Promise<RunningNode> {
-  requireNodeVersion(process.versions.node)
   checkConfig(init.config)
   const runtime = new Runtime({ ...init, paths: applyConfiguredPaths(init.paths, init.config) }, await loadCommands())
   const { features } = runtime

@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto'
 import { chmodSync, copyFileSync, existsSync, globSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs'
 import { rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { cached, debianTree, inTools, NODE, ROOT, run, SOURCE } from './tools.ts'
+import { fetchNode } from '../release/shipped-node.ts'
+import { cached, debianTree, inTools, ROOT, run, SOURCE } from './tools.ts'
 
 export interface ImageOptions {
   variant: 'plain' | 'kiosk'
@@ -106,7 +107,7 @@ function layProgram(layer: string, version: string): void {
   for (const name of globSync(packed, { cwd: ROOT })) copy(join(ROOT, name), join(home, name))
   for (const name of globSync(unpacked, { cwd: home })) rmSync(join(home, name), { recursive: true })
   writeFileSync(join(home, 'package.json'), JSON.stringify({ ...manifest, version }))
-  copy(NODE, join(layer, 'usr/bin/node'))
+  copy(fetchNode('linux-x64').program, join(layer, 'usr/bin/node'))
   copy(join(ROOT, 'bootstrap/systemd/kairos.service'), join(layer, 'usr/lib/systemd/system/kairos.service'))
 }
 

@@ -6,7 +6,6 @@ import { delimiter, join } from 'node:path'
 
 export const SOURCE = import.meta.dirname
 export const ROOT = join(SOURCE, '../..')
-export const NODE = join(ROOT, 'node_modules/node/bin/node')
 export const DEFAULT_CACHE = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'kairos-image')
 
 const DEBIAN = 'trixie'
@@ -28,7 +27,6 @@ export function missing(): string[] {
   if (process.platform !== 'linux' || process.arch !== 'x64') return ['Linux on x86-64: build in a virtual machine']
   const lacking = missingPrograms({ mmdebstrap: 'mmdebstrap', unshare: 'util-linux', openssl: 'openssl', npm: 'npm' })
   if (!existsSync(KEYRING)) lacking.push('Debian’s signing keys: install the package debian-archive-keyring')
-  if (!existsSync(NODE)) lacking.push('the npm package node: run `npm install` with its install script allowed')
   if (process.getuid?.() !== 0) lacking.push('the rights of root: run the command with `sudo env "PATH=$PATH"`')
   else if ((spawnSync('unshare', ['--mount', 'true']).status ?? 0) !== 0)
     lacking.push('the right to mount: a container must be privileged')

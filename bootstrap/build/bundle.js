@@ -116,7 +116,7 @@ const program = (entry, outdir, times = {}, runnerFiles = undefined, rewrite = (
   bundle: true,
   format: 'esm',
   platform: 'node',
-  target: 'node22',
+  target: 'node26',
   // V8 keeps the source in memory, at two bytes a character where a comment has one that is not ASCII. Names stay, for stacks.
   minifyWhitespace: true,
   minifySyntax: true,

@@ -5,8 +5,11 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, realpathSync } from 'node:fs'
 import { basename } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { isNodeTooOld, refuseNode } from '../../node/required-node.js'
 import { deleteUnread, writeIgnoreFiles } from './slim.js'
 import { linkLibraryToSources } from './source-library.js'
+
+if (isNodeTooOld) await refuseNode()
 
 const root = realpathSync(fileURLToPath(new URL('../..', import.meta.url)))
 const { npm_config_local_prefix: installing = root, npm_command: command, _PACOTE_NO_PREPARE_: isClone } = process.env

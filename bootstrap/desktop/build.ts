@@ -1,10 +1,10 @@
 // `npm run build:desktop` makes the package of the desktop application in `.kairos/desktop` (docs/features/desktop.md).
 import { spawnSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { BuildError, main, say } from '../../wasm/build/run.ts'
 import { makeDeb } from './deb.ts'
-import { NODE, OUT, ROOT, stageResources, stageScreen } from './stage.ts'
+import { OUT, ROOT, stageResources, stageScreen } from './stage.ts'
 
 const SHELL = join(ROOT, 'bootstrap/desktop/shell')
 const MANIFEST = join(SHELL, 'Cargo.toml')
@@ -25,7 +25,6 @@ function missingTools(): string[] {
   const absent = Object.entries(packages).flatMap(([name, isThere]) => (isThere ? [] : [name]))
   return [
     ...(hasRust ? [] : [`Rust 1.${needed} or newer: install it with rustup (https://rustup.rs)`]),
-    ...(existsSync(NODE) ? [] : ['the Node that the package carries: npm install']),
     ...(process.platform === 'linux' && absent.length > 0 ? [`sudo apt-get install ${absent.join(' ')}`] : []),
   ]
 }

@@ -3,13 +3,13 @@ import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFil
 import { basename, join, relative, resolve, sep } from 'node:path'
 import { crc32, deflateSync } from 'node:zlib'
 import { build } from 'esbuild'
+import { fetchNode } from '../release/shipped-node.ts'
 import { drawIcon } from './controller/icon.ts'
 
 export const ROOT = resolve(import.meta.dirname, '../..')
 export const OUT = join(ROOT, '.kairos/desktop')
 export const RESOURCES = join(OUT, 'resources')
-export const NODE = join(ROOT, 'node_modules/node/bin', process.platform === 'win32' ? 'node.exe' : 'node')
-export const PACKAGE: { version: string; files: string[]; optionalDependencies: { node: string } } = JSON.parse(
+export const PACKAGE: { version: string; files: string[] } = JSON.parse(
   readFileSync(join(ROOT, 'package.json'), 'utf8'),
 )
 
@@ -19,8 +19,8 @@ const ICON_SIZE = 256
 
 export interface Target {
   directory: string
-  /** The Node to carry. */
-  node: string
+  /** The platform and the processor of the Node to carry, such as `win32-x64`. */
+  system: string
   /** Native modules are carried if the name of their directory begins with this, such as `win32-x64`. */
   platform: string
   /** The source of `controller.js`. */
@@ -31,19 +31,19 @@ export interface Target {
 
 const THIS_MACHINE: Target = {
   directory: RESOURCES,
-  node: NODE,
+  system: `${process.platform}-${process.arch}`,
   platform: process.platform,
   controller: join(import.meta.dirname, 'controller/main.ts'),
   updateAdvice: 'install a newer package of the desktop application over this one',
 }
 
 export async function stageResources(target = THIS_MACHINE): Promise<void> {
-  const { directory, node, platform, controller, updateAdvice } = target
+  const { directory, system, platform, controller, updateAdvice } = target
   const app = join(directory, 'app')
   rmSync(directory, { recursive: true, force: true })
-  cpSync(node, join(directory, basename(node)))
-  const [licence] = globSync('node_modules/node/node_modules/*/LICENSE', { cwd: ROOT })
-  if (licence !== undefined) cpSync(join(ROOT, licence), join(directory, 'LICENSE-NODE'))
+  const { program, licence } = fetchNode(system)
+  cpSync(program, join(directory, basename(program)))
+  cpSync(licence, join(directory, 'LICENSE-NODE'))
   const matching = (patterns: string[]): string[] => globSync(patterns, { cwd: ROOT })
   const left = new Set(matching(PACKAGE.files.filter((one) => one.startsWith('!')).map((one) => one.slice(1))))
   for (const path of matching(['package.json', ...PACKAGE.files.filter((one) => !one.startsWith('!'))]))

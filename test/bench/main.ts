@@ -151,7 +151,7 @@ async function writeResults(measured: Measured): Promise<void> {
 
 async function measure(name: string): Promise<Report> {
   const options = ['--alone', ...[...peers].map((peer) => `--${peer}`)]
-  const args = ['--disable-warning=ExperimentalWarning', import.meta.filename, ...options, name]
+  const args = [import.meta.filename, ...options, name]
   const limits = name === SOAK ? { maxBuffer: Infinity } : { timeout: LONGEST_MS }
   const running = promisify(execFile)(process.execPath, args, limits)
   if (name === SOAK) running.child.stderr?.pipe(process.stderr)

@@ -9,8 +9,6 @@ export interface RunOptions {
   cwd?: string
   env?: NodeJS.ProcessEnv
   input?: string
-  /** The Node to start it with. */
-  node?: string
   /** The program, where it is not that of this checkout. */
   bin?: string
   /** To tell it by its end that this process has gone. */
@@ -33,9 +31,9 @@ export function cleanEnv(env: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
 
 /** Starts the command line as a person would. */
 export function startKairos(args: string[], options: RunOptions = {}): ChildProcessWithoutNullStreams {
-  const { cwd, env, node = process.execPath, bin = BIN, channel } = options
+  const { cwd, env, bin = BIN, channel } = options
   const stdio = ['pipe', 'pipe', 'pipe', ...(channel === undefined ? [] : [channel])] as ['pipe', 'pipe', 'pipe']
-  return spawn(node, [bin, ...args], { ...(cwd === undefined ? {} : { cwd }), env: cleanEnv(env), stdio })
+  return spawn(process.execPath, [bin, ...args], { ...(cwd === undefined ? {} : { cwd }), env: cleanEnv(env), stdio })
 }
 
 export async function kairos(args: string[], options: RunOptions = {}): Promise<Ended> {

@@ -23,7 +23,7 @@ describe('the scripts of CI', () => {
     root = mkdtempSync(join(tmpdir(), 'kairos-ci-'))
     needs(this, 'POSIX')
     cpSync(join(ROOT, '.ci'), join(root, '.ci'), { recursive: true })
-    for (const path of ['bin/npm', 'bin/git', 'bin/dpkg-query', 'node_modules/.bin/node']) writeProgram(path, 'true')
+    for (const path of ['bin/npm', 'bin/git', 'bin/dpkg-query', 'bin/node']) writeProgram(path, 'true')
     for (const path of ['.ci/check-rust', 'test/tools/with-docker']) writeProgram(path, 'true')
     writeProgram('bin/id', 'echo 0')
     writeProgram('bin/apt-get', 'echo "$@" >> installed')
@@ -31,9 +31,9 @@ describe('the scripts of CI', () => {
   afterEach(() => rmSync(root, { recursive: true }))
 
   for (const [step, program, script, what] of [
-    ['internet', 'node_modules/.bin/node', '[ "$2" != --requirements ]', 'tests behind routers'],
+    ['internet', 'bin/node', '[ "$2" != --requirements ]', 'tests behind routers'],
     ['containers', 'test/tools/with-docker', 'exit 69', 'tests in containers'],
-    ['page', 'node_modules/.bin/node', '[ "$1" != test/browser/chromium.ts ]', 'tests of the page'],
+    ['page', 'bin/node', '[ "$1" != test/browser/chromium.ts ]', 'tests of the page'],
     ['quick', 'bin/apt-get', 'exit 100', 'the installation of Debian packages'],
   ] as const)
     it(`fail for the named step ${step} without ${what}, and list that at the end of a whole run`, () => {

@@ -24,7 +24,7 @@ export class Kairos {
 
   /** `kairos run` stops cleanly when its IPC channel closes, on every system and even if this process is killed. */
   start(args: string[], env: NodeJS.ProcessEnv = {}): Run {
-    const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', this.#bin, '--json', ...args], {
+    const child = spawn(process.execPath, [this.#bin, '--json', ...args], {
       env: { ...process.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       windowsHide: true,

@@ -1,17 +1,11 @@
+// The library imports this module before all others, which would fail under an old Node with errors that do not name the cause.
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
-/** libp2p needs this version, and `kairos update` brings no newer one. `node/bin.js` names it too, because an old Node must be able to read that file alone. */
-export const OLDEST_NODE = [22, 19] as const
+/** `node/required-node.js` repeats this for the command, because an old Node cannot read TypeScript. */
+const REQUIRED_NODE = 26
 
-/** @throws {CodedError} E_NODE_VERSION if this version of Node cannot run a node */
-export function requireNodeVersion(version: string): void {
-  const [major = 0, minor = 0] = version.split('.').map(Number)
-  if (major > OLDEST_NODE[0] || (major === OLDEST_NODE[0] && minor >= OLDEST_NODE[1])) return
+if (Number.parseInt(process.versions.node, 10) < REQUIRED_NODE)
   throw new CodedError(
     'E_NODE_VERSION',
-    `Kairos needs Node ${OLDEST_NODE.join('.')} or newer, and this is ${version}`,
-    {
-      hint: 'run your program with a newer Node, such as node_modules/.bin/node, which the package brings',
-    },
+    `Kairos needs Node ${REQUIRED_NODE}, but runs under Node ${process.versions.node}, so install Node ${REQUIRED_NODE} or later`,
   )
-}

@@ -7,9 +7,9 @@ import { shellWord } from '../../base/cli/text.ts'
 
 export type Library = Pick<typeof NodeDataChannel, 'PeerConnection'>
 
-const VERSION = '0.33.7'
-/** An update of Kairos does not update this library, so any patch release from 0.33.4 on is loaded. */
-const isSupported = (version: string): boolean => Number(/^0\.33\.(\d+)$/.exec(version)?.[1]) >= 4
+const VERSION = '0.34.0'
+/** An update of Kairos does not update this library, so what earlier releases had their users install is loaded too. */
+const isSupported = (version: string): boolean => /^0\.(33\.([4-9]|\d{2,})|34\.\d+)$/.test(version)
 
 /**
  * Only the node's directory counts. Helia brings a copy with the binary of the system that built the package, and members

@@ -50,7 +50,7 @@ async function localMesh(): Promise<Figure[]> {
 }
 
 async function readySeconds(path: string, ...flags: string[]): Promise<number> {
-  const args = ['--disable-warning=ExperimentalWarning', LAUNCHER, '--once', '--json', '--path', path, ...flags]
+  const args = [LAUNCHER, '--once', '--json', '--path', path, ...flags]
   const { stdout } = await promisify(execFile)(process.execPath, args, { env: cleanEnv() })
   return (JSON.parse(stdout) as { readyMs: number }).readyMs / 1000
 }

@@ -103,6 +103,6 @@ async function loadTime(engine: string): Promise<number> {
     const begun = performance.now()
     const kernels = await loadCoherence({ engine: '${engine}' })
     console.log(kernels.engine === '${engine}' ? performance.now() - begun : NaN)`
-  const args = ['--disable-warning=ExperimentalWarning', '--input-type=module', '--eval', program]
+  const args = ['--input-type=module', '--eval', program]
   return Number((await promisify(execFile)(process.execPath, args)).stdout)
 }

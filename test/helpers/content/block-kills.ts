@@ -18,7 +18,7 @@ export interface Acknowledged {
 
 /** Lets a process put and delete blocks, and kills it after `lines` acknowledgements. */
 export async function writeUntilKilled(path: string, lines: number, trace?: string): Promise<Acknowledged> {
-  const command = [process.execPath, '--disable-warning=ExperimentalWarning', WRITER, path]
+  const command = [process.execPath, WRITER, path]
   const strace = ['strace', '-f', '-y', '-qq', '-s', '200', '-e', `trace=${CALLS}`, '-e', 'signal=none', '-o', trace!]
   const [program, ...args] = trace === undefined ? command : [...strace, ...command]
   const child = spawn(program!, args, { stdio: ['ignore', 'pipe', 'inherit'], detached: true })

@@ -49,7 +49,7 @@ export class PinKills {
   }
 
   async #writeUntilKilled(): Promise<void> {
-    const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', WRITER, this.#directory.path], {
+    const child = spawn(process.execPath, [WRITER, this.#directory.path], {
       stdio: ['ignore', 'pipe', 'inherit'],
     })
     const exit = new Promise<NodeJS.Signals | null>((resolve) => child.once('exit', (_, signal) => resolve(signal)))

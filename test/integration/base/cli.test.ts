@@ -12,8 +12,6 @@ import { kairosHere } from '../../helpers/here.ts'
 import { ended, kairos, startKairos, type Ended } from '../../helpers/kairos.ts'
 import { fakeNode, temporaryDirectory, writeApi } from '../../helpers/node-directory.ts'
 
-const OLD_NODE = '/usr/bin/node'
-
 /** The document on stderr, which is the only thing there. */
 const errorOf = ({ stderr }: Ended) => JSON.parse(stderr) as { error: { code: string; message: string; hint?: string } }
 
@@ -290,34 +288,4 @@ describe('command line', () => {
       expect(JSON.parse(bundle)).to.have.nested.property('config.signal.key', '(hidden)')
     })
   })
-
-  describe('under an older Node', () => {
-    before(function () {
-      const version = major(OLD_NODE)
-      if (version === undefined || version >= 22) this.skip()
-    })
-
-    it('goes on with the Node that came along, and passes arguments and exit code', async () => {
-      const { stdout } = await kairos(['version', '--json'], { node: OLD_NODE })
-      expect(Number.parseInt((JSON.parse(stdout) as { node: string }).node, 10)).to.be.at.least(24)
-      expect((await kairos(['bogus'], { node: OLD_NODE })).code).to.equal(128)
-    })
-
-    it('passes signals on', async () => {
-      const { path } = await node()
-      const child = startKairos(['status', '--watch', '--json', '--path', path], { node: OLD_NODE })
-      const end = ended(child)
-      await once(child.stdout, 'data')
-      child.kill('SIGINT')
-      expect((await end).code).to.equal(130)
-    })
-  })
 })
-
-function major(path: string): number | undefined {
-  try {
-    return Number.parseInt(String(execFileSync(path, ['--version'])).slice(1), 10)
-  } catch {
-    return undefined
-  }
-}

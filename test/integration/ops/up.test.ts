@@ -133,20 +133,6 @@ describe('kairos up', function () {
     await eventually('the node has ended', async () => !(await isRunning(node)))
   })
 
-  it('leaves no node behind when the launcher under an older Node is killed', async () => {
-    const pretence = stage.path('old-node.cjs')
-    // Only the launcher is to look old, so the variable must not reach its child.
-    const lines =
-      "Object.defineProperty(process.versions, 'node', { value: '20.0.0' }); delete process.env.NODE_OPTIONS"
-    await writeFile(pretence, lines)
-    const launcher = await stage.runApart('desk', [], { bin: BIN, env: { NODE_OPTIONS: `--require "${pretence}"` } })
-    const node = (await pidOf(stage.path('desk')))!
-    expect(node).not.to.equal(launcher.child.pid)
-    launcher.child.kill('SIGKILL')
-    await eventually('the node has ended', async () => !(await isRunning(node)))
-    expect(existsSync(stage.path('desk', 'api'))).to.equal(false)
-  })
-
   it('reports why the node cannot start, and leaves nothing running', async () => {
     const other = createServer().listen(0, '127.0.0.1')
     await once(other, 'listening')

@@ -4,7 +4,7 @@ import { fail, must, npm, ROOT, say } from './tools.ts'
 
 const MAX_PACKAGES = 480
 const MAX_MEGABYTES = 150
-const MAY_RUN_SCRIPTS = ['classic-level', 'node']
+const MAY_RUN_SCRIPTS = ['classic-level']
 /** In the names of modules that stand in for the real ones in simulations. */
 const ONLY_SIMULATED = '.tokens.'
 
@@ -16,8 +16,7 @@ const ONLY_SIMULATED = '.tokens.'
 export function installFromGit(folder: string, repository: string): string {
   const app = join(folder, 'app')
   mkdirSync(app)
-  // What docs/operate/packages.md says to approve; older versions of npm ask for nothing.
-  writeFileSync(join(app, 'package.json'), JSON.stringify({ type: 'module', allowScripts: { node: true } }))
+  writeFileSync(join(app, 'package.json'), JSON.stringify({ type: 'module' }))
   const flags = ['--allow-git=root', '--omit=dev', '--prefer-offline', '--no-audit', '--no-fund']
   must(npm(app, ['install', ...flags, `git+file://${repository}`]))
   return app
@@ -27,12 +26,8 @@ export function installFromGit(folder: string, repository: string): string {
 export function checkInstall(app: string): void {
   const modules = join(app, 'node_modules')
   const packages = packagesIn(modules)
-  const megabytes = Math.round(
-    (sizeOf(modules) -
-      sizeOf(packages.find((directory) => basename(directory) === 'node' && !directory.includes('@types'))!)) /
-      1e6,
-  )
-  say(`${packages.length} packages (at most ${MAX_PACKAGES}), ${megabytes} MB besides Node (at most ${MAX_MEGABYTES})`)
+  const megabytes = Math.round(sizeOf(modules) / 1e6)
+  say(`${packages.length} packages (at most ${MAX_PACKAGES}), ${megabytes} MB (at most ${MAX_MEGABYTES})`)
   if (packages.length > MAX_PACKAGES) fail('too many packages')
   if (megabytes > MAX_MEGABYTES) fail('too large')
   checkVersions(packages)
@@ -78,7 +73,7 @@ function sameBytes(one: string, other: string): boolean {
   return existsSync(other) && readFileSync(one).equals(readFileSync(other))
 }
 
-/** Directories of installed packages; what lies in the npm package `node` is Node. */
+/** Directories of installed packages. */
 function packagesIn(modules: string): string[] {
   const names = readdirSync(modules, { withFileTypes: true }).filter((entry) => entry.isDirectory())
   return names.flatMap(({ name }) => {
@@ -86,7 +81,7 @@ function packagesIn(modules: string): string[] {
     if (name.startsWith('@')) return packagesIn(directory)
     if (!existsSync(join(directory, 'package.json'))) return []
     const inner = join(directory, 'node_modules')
-    return [directory, ...(name !== 'node' && existsSync(inner) ? packagesIn(inner) : [])]
+    return [directory, ...(existsSync(inner) ? packagesIn(inner) : [])]
   })
 }
 

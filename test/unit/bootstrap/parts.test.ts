@@ -24,7 +24,7 @@ describe('the parts that a command runs from', () => {
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), 'kairos-parts-'))
     mkdirSync(join(root, BUNDLE), { recursive: true })
-    for (const name of ['bin.js', 'fresh-bundle.js', 'run-script.js'])
+    for (const name of ['bin.js', 'fresh-bundle.js', 'required-node.js', 'run-script.js'])
       cpSync(join(checkout, 'node', name), join(root, 'node', name))
     writeFileSync(join(root, 'package.json'), '{ "type": "module" }')
     writeFileSync(join(root, 'node/main.ts'), "console.log('sources')")

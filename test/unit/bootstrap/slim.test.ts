@@ -1,12 +1,10 @@
 import { expect } from 'chai'
 import { execSync } from 'node:child_process'
-import { readdirSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { readdirSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { deleteUnread, removeIgnoreFiles, writeIgnoreFiles } from '../../../bootstrap/build/slim.js'
-import { OLDEST_NODE, requireNodeVersion } from '../../../node/base/host/node-version.ts'
 import { inFull } from '../../helpers/in-full.ts'
-import { ROOT } from '../../helpers/kairos.ts'
 
 const packages = {
   '': { dependencies: { helia: '1' } },
@@ -66,11 +64,5 @@ describe('the package', () => {
   it('has nothing that no node loads when it comes from a clone', () => {
     deleteUnread(root)
     expect(listFiles()).to.have.members(KEPT.map((file) => join(file)))
-  })
-
-  it('names the Node that it needs, which is the same for the command and the library', () => {
-    expect(readFileSync(join(ROOT, 'node/bin.js'), 'utf8')).to.contain(`OLDEST = [${OLDEST_NODE.join(', ')}]`)
-    for (const old of ['20.20.2', '22.18.0']) expect(() => requireNodeVersion(old)).to.throw(/needs Node 22\.19/)
-    for (const recent of ['22.19.0', '24.0.0']) expect(() => requireNodeVersion(recent)).not.to.throw()
   })
 })

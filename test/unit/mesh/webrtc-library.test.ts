@@ -18,8 +18,8 @@ describe('the library of WebRTC', () => {
     }
   }
 
-  it('is loaded in the version of 0.8.0 and in later patch releases, and in no other', () => {
-    for (const version of ['0.33.4', '0.33.10']) expect(load(version)).to.include({ version })
-    for (const version of ['0.33.3', '0.34.4']) expect(() => load(version)).to.throw(`its version is ${version}`)
+  it('is loaded in the versions that our releases have named and in their later patches, and in no other', () => {
+    for (const version of ['0.33.4', '0.33.10', '0.34.0']) expect(load(version)).to.include({ version })
+    for (const version of ['0.33.3', '0.35.0']) expect(() => load(version)).to.throw(`its version is ${version}`)
   })
 })

@@ -34,7 +34,7 @@ describe('wasm build', () => {
 })
 
 function start(script: string, args: readonly string[]): ReturnType<typeof spawnSync> & { stderr: string } {
-  const node = ['--disable-warning=ExperimentalWarning', join(BUILD, script), ...args]
+  const node = [join(BUILD, script), ...args]
   return spawnSync(process.execPath, node, {
     env: { ...process.env, PATH: '', XDG_CACHE_HOME: BUILD },
     encoding: 'utf8',

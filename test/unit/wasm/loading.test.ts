@@ -97,7 +97,7 @@ describe('wasm coherence: loading', () => {
     inFull.it('is read from the environment of a process', () => {
       const face = pathToFileURL(fileURLToPath(new URL('../../../wasm/index.ts', import.meta.url)))
       const code = `import('${face.href}').then(async ({ loadCoherence }) => console.log((await loadCoherence()).engine))`
-      const found = spawnSync(process.execPath, ['--disable-warning=ExperimentalWarning', '-e', code], {
+      const found = spawnSync(process.execPath, ['-e', code], {
         env: { ...process.env, KAIROS_WASM: 'off' },
         encoding: 'utf8',
       })

@@ -1,7 +1,7 @@
 // The message of web push: its encryption (RFC 8291) and the proof of its sender (VAPID, RFC 8292).
 import { createECDH, createPrivateKey, randomBytes, sign, type ECDH } from 'node:crypto'
 // @ts-expect-error The library has no types.
-import ece from 'http_ece'
+import { encrypt as encryptRecord } from 'http_ece'
 import type { Subscription } from './schemas.ts'
 
 /** A push service refuses a token that lasts longer than a day, and its clock may differ from ours. */
@@ -24,7 +24,7 @@ export function encrypt(
   salt: Uint8Array = randomBytes(16),
   sender: ECDH = keyPair(),
 ): Buffer {
-  return ece.encrypt(plaintext, { version: 'aes128gcm', dh: p256dh, authSecret: auth, privateKey: sender, salt })
+  return encryptRecord(plaintext, { version: 'aes128gcm', dh: p256dh, authSecret: auth, privateKey: sender, salt })
 }
 
 /** Apple asks senders to make a new token at most once an hour. */

@@ -14,7 +14,7 @@ const holder = `const { acquireLock } = await import(${JSON.stringify(lockModule
 await acquireLock(process.argv[1]); console.log('held'); setInterval(() => {}, 1000)`
 
 function startHolder(file: string) {
-  const flags = ['--input-type=module', '--disable-warning=ExperimentalWarning', '-e', holder, file]
+  const flags = ['--input-type=module', '-e', holder, file]
   return spawn(process.execPath, flags, { stdio: ['ignore', 'pipe', 'inherit'] })
 }
 
