@@ -1,6 +1,5 @@
 // The message of web push: its encryption (RFC 8291) and the proof of its sender (VAPID, RFC 8292).
 import { createECDH, createPrivateKey, randomBytes, sign, type ECDH } from 'node:crypto'
-// @ts-expect-error The library has no types.
 import { encrypt as encryptRecord } from 'http_ece'
 import type { Subscription } from './schemas.ts'
 
@@ -21,7 +20,7 @@ export function keyPair(secret?: Uint8Array): ECDH {
 export function encrypt(
   { p256dh, auth }: Omit<Subscription, 'endpoint'>,
   plaintext: Buffer,
-  salt: Uint8Array = randomBytes(16),
+  salt: Buffer = randomBytes(16),
   sender: ECDH = keyPair(),
 ): Buffer {
   return encryptRecord(plaintext, { version: 'aes128gcm', dh: p256dh, authSecret: auth, privateKey: sender, salt })
