@@ -18,8 +18,8 @@ export const ADMISSION_VERSION = 1
 export const MIN_ADMISSION_VERSION = 1
 /** The newest version of the chain that this release follows. spec.md, "Exchange", says what each one has added. */
 export const CHAIN_VERSION = 9
-/** Release 0.8.0 brought this version. A node that announces an earlier one is not admitted. */
-export const MIN_CHAIN_VERSION = 7
+/** Release 0.9.0 brought this version. A node that announces an earlier one is not admitted. */
+export const MIN_CHAIN_VERSION = 9
 
 /**
  * For the handshake and the exchange together, a few round trips. Under the upgrader's own 3 s,

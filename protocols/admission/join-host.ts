@@ -131,7 +131,7 @@ export function checkVersion({ version }: Hello): void {
  */
 export function checkChainVersion({ chainVersion = 1 }: Hello, name: string, needed = MIN_CHAIN_VERSION): void {
   if (chainVersion >= Math.max(needed, MIN_CHAIN_VERSION)) return
-  const release = chainVersion < MIN_CHAIN_VERSION ? 'before 0.8.0' : 'that cannot follow the chain of this mesh'
+  const release = chainVersion < MIN_CHAIN_VERSION ? 'before 0.9.0' : 'that cannot follow the chain of this mesh'
   throw refuse('E_VERSION_UNSUPPORTED', `${name} runs a release ${release}; upgrade it`)
 }
 

@@ -12,6 +12,3 @@ export const STATUS_TIMEOUT_MS = 5_000
 export const STATUS_INTERVAL_MS = 30_000
 /** Two: the old stream may still be closing when the new one opens. */
 export const MAX_STATUS_STREAMS = 2
-
-/** Release 0.8.0 takes a node without this head for one that cannot sync folders safely. */
-export const FOLDER_HEADS = { folders: '3' }

@@ -53,10 +53,8 @@ describe(`a cell of three nodes of release ${LAST_RELEASE}, with eight clients`,
     await cell.stage.did('a', ['stable', '--wait'])
     await restart('b', 'b', { bin: undefined })
     await restart('a', 'b', { bin: undefined })
-    // Once all three have been upgraded, the chain takes version 9 and there is no way back.
     await restart('a', 'a', { bin: old!.bin })
     await restart('c', 'c', { bin: undefined })
-    expect((await cell.get('b', 'validators')).policy).not.to.have.property('version')
     await clients!.stop()
     expect(clients!.verdict).to.deep.equal({ ok: true })
   })

@@ -11,7 +11,7 @@ import { eventually, isRunning, LONGEST_START_MS, Stage } from '../helpers/proce
 import { inDays, makeRelease, makeSigners, PROGRAMS } from '../helpers/update-releases.ts'
 
 const RELEASE = { cid: 'one', version: '90.0.0' }
-const TRIAL: Trial = { ...RELEASE, rollout: 1, readyWithinS: 600, starts: 0, formats: { chain: 7 }, isImage: false }
+const TRIAL: Trial = { ...RELEASE, rollout: 1, readyWithinS: 600, starts: 0, formats: { chain: 9 }, isImage: false }
 /** It stands in for a node, and ends with a code of its own at SIGTERM. */
 const STAND_IN = `
   process.on('SIGTERM', () => process.exit(42))
@@ -120,20 +120,20 @@ describe('the launcher', () => {
       expect(await readLaunchState(root)).to.deep.equal({ failed: { rollout: 1, reason } })
     })
 
-  it('fails the trial of a release that replaces one before 0.8.0, and starts the replaced program again', async () => {
-    await install({ trial: { ...TRIAL, formats: { chain: 6 } } }, PROGRAMS.good)
+  it('fails the trial of a release that replaces one before 0.9.0, and starts the replaced program again', async () => {
+    await install({ trial: { ...TRIAL, formats: { chain: 7 } } }, PROGRAMS.good)
     // The directory has no node, and only the installed program says so.
-    expect((await apart('run')).stderr).to.match(/update to 0\.8\.0 first, .*; going back\n.*error E_/s)
+    expect((await apart('run')).stderr).to.match(/update to 0\.9\.0 first, .*; going back\n.*error E_/s)
     const { trial, failed } = await readLaunchState(root)
     expect([trial, failed!.reason.includes('install it by hand')]).to.deep.equal([undefined, true])
   })
 
-  it('opens no store in a system image that replaces a release before 0.8.0', async () => {
+  it('opens no store in a system image that replaces a release before 0.9.0', async () => {
     await stage.did('node', ['init', '--profile', 'test'])
     await install({ trial: { ...TRIAL, version: version().version, formats: {}, isImage: true } })
     for (let start = 0; start < 2; start++) {
       const { code, stderr } = await apart('run')
-      expect([code, stderr.includes('update to 0.8.0 first')]).to.deep.equal([4, true])
+      expect([code, stderr.includes('update to 0.9.0 first')]).to.deep.equal([4, true])
     }
     expect(['db', 'cell', 'mesh'].filter((store) => existsSync(stage.path('node', store)))).to.deep.equal([])
   })

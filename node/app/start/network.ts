@@ -3,7 +3,6 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { cidText } from '../../../consensus/light/text.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import { announcedHeads } from '../../mesh/cell/command-versions.ts'
-import { FOLDER_HEADS } from '../../../protocols/status/index.ts'
 import { version } from '../../base/host/version.ts'
 import { loadNameReaders } from '../../mesh/network/limit-rules.ts'
 import { createNetwork } from '../../mesh/network/network.ts'
@@ -93,7 +92,6 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
 function headsOf({ commands, late: { cell, chain } }: Runtime): Record<string, string> {
   return {
     ...announcedHeads(commands),
-    ...FOLDER_HEADS,
     ...cell?.heads(),
     ...(chain === undefined ? {} : { mesh: `${chain.state.height}:${cidText(chain.head)}` }),
   }

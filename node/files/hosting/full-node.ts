@@ -1,13 +1,12 @@
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
-import { PRIVATE } from '../../base/host/audience.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { copies, copiesOf, copyDocument, wantedCopies, type PinStatusDocument } from '../pins/index.ts'
 import { hasLeftMesh, requireOtherCell } from '../../mesh/membership/index.ts'
-import { parseAudience, requireSharing, setShare } from '../../mesh/shares/index.ts'
+import { parseAudience, setShare } from '../../mesh/shares/index.ts'
 import { peerHandlers, type Parts } from './answer.ts'
 import { askHost } from './calls.ts'
 import {
@@ -127,7 +126,6 @@ function handlersOf({ node, state, tenants }: Parts): Handler[] {
         throw new CodedError('E_PARAMETER', '--retain and --share need the name of one cell')
       }
       const audience = share && parseAudience(node.membership, share)
-      await requireSharing(state, audience ?? PRIVATE)
       if (tenantMap.get(state.tree, cell) === undefined) requireOtherCell(node, cell)
       const tenant = await tenants.allow(cell, spaceBytes, retainSeconds && Math.round(retainSeconds * 1000))
       if (audience !== undefined) await setShare(state, { kind: 'tenant', name: cell, audience })

@@ -5,7 +5,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import { audienceOf, parseAudience, requireSharing, shareOf } from '../../mesh/shares/index.ts'
+import { audienceOf, parseAudience, shareOf } from '../../mesh/shares/index.ts'
 import {
   publishingRisk,
   isWhollyPublic,
@@ -109,7 +109,6 @@ function changing(route: typeof routes, node: NodeContext, { own, claims, ipns, 
       const keepers = hosts && parseKeepers(membership, hosts)
       const readers = share && parseAudience(membership, share)
       const wanted = keepers ? joinAudiences(readers ?? [], keepers) : readers
-      await requireSharing(cellState!, wanted ?? [])
       const cid = pinCidOf(await content.resolve(path, signal))
       await checkFollowers(node, caller, [[name, cid]], signal)
       if ((wanted ?? ownAudience(name)).length > 0) await requireShareable(node, resolver, path, signal)

@@ -6,7 +6,7 @@ import { BULK_CALLS_PROTOCOL, CALLS_PROTOCOL } from '../../../protocols/calls/co
 import type { Head } from '../../../protocols/calls/wire.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf, type ErrorDetails } from '../../../protocols/shared/errors.ts'
-import { isUnsupported, openStream } from '../../../protocols/shared/open-stream.ts'
+import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { holds, NOBODY } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
@@ -95,8 +95,6 @@ async function open(node: CallingNode, peer: PeerId, { peers }: Route, options: 
   } catch (cause) {
     const name = nameOf(node, peerId)
     if (options.signal.aborted) throw new CodedError('E_ABORTED', 'cancelled', { cause })
-    // A node of today's release lacks the protocol only while it starts or stops.
-    if (isUnsupported(cause) && network.status(peerId)?.version.startsWith('0.8.')) throw outdated(name)
     throw unreachable(`${name} cannot be reached: ${messageOf(cause)}`, cause)
   }
   throw new CodedError('E_FORBIDDEN', `${nameOf(node, peerId)} is a limited node, and has no right to answer this call`)

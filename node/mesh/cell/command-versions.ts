@@ -10,14 +10,14 @@ const HEAD = 'commands'
 const MEMBERS_HEAD = 'member-commands'
 /** The limit of the status protocol. */
 const MAX_HEAD_CHARS = 128
-/** Release 0.8.0 knows this version, and admission refuses earlier releases, so every member that gets the log knows it. */
-export const MIN_COMMAND_VERSION = 10
+/** Release 0.9.0 knows this version, and admission refuses earlier releases, so every member that gets the log knows it. */
+export const MIN_COMMAND_VERSION = 11
 const LOOK_MS = 50
 
 /** A release on trial counts as the one that it has replaced, because that one may have to read the log again. */
 const ownVersion = (version: number): number => writableVersion('commands', version)
 
-/** Announces this node's command version in its status. Release 0.8.0 assumes version 2 without it. */
+/** Announces this node's command version in its status. */
 export function announcedHeads(table: CommandTable): Record<string, string> {
   return { [HEAD]: String(ownVersion(table.version)) }
 }

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util'
-import { roster } from '../../../consensus/cell-state/index.ts'
 import { isOpen, isPending } from '../../../consensus/chain/governance.ts'
 import { IDLE_FACTOR } from '../../../consensus/chain/pace.ts'
 import { hasSummaries, isVersion9, OWNERS_VERSION, SWITCH_VERSION } from '../../../consensus/chain/sites.ts'
@@ -12,14 +11,11 @@ import { someOf } from '../../base/cli/text.ts'
 import { advice, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ticker } from '../../base/host/task.ts'
-import { afterTrial } from '../../base/host/trial.ts'
-import { originOf } from '../cell/index.ts'
 
-// A chain that an earlier release founded lacks some of today's rules. Its validators pass them in two ordinary motions. Release
-// 0.8.0 can follow the first, and the second shuts it out. Installing this release is an operator's consent
-// (docs/internals/chain.md, "The switch").
+// A chain that an earlier release founded lacks some of today's rules. Its validators pass them in two ordinary motions.
+// Installing this release is an operator's consent (docs/internals/chain.md, "The switch").
 
-/** The head of the status in which a node agrees. The handshake cannot say it, because a trial ends on open connections. */
+/** The head of the status in which a node agrees. A node of 0.9.0 may agree to the first motion only. */
 const HEAD = 'switch'
 const LOOK_MS = 1000
 /** Each validator lets those before it try for this long, so that one of them moves the switch. */
@@ -27,7 +23,7 @@ const TURN_MS = 3000
 /** The validators vote at once, so the motion need not keep a quiet chain awake for long. */
 const EXPIRES_IN_EPOCHS = 64
 
-type Node = Pick<NodeContext, 'cellState' | 'chain' | 'membership' | 'network' | 'privateKey' | 'scheduler' | 'log'>
+type Node = Pick<NodeContext, 'chain' | 'membership' | 'network' | 'privateKey' | 'scheduler' | 'log'>
 
 /** @returns the policy keys that the next motion of the switch sets; undefined if the chain has all of today's rules */
 export function missingRules(policy: Policy, genesis: Genesis): Partial<Policy> | undefined {
@@ -66,23 +62,6 @@ function listAgreed(node: Node, rules: Partial<Policy>): MeshState['validators']
   )
 }
 
-/** The nodes of each running node's cell that it has seen with this release, after their trial. */
-const upgraded = new WeakMap<Node, Set<string>>()
-
-/** Version 9 would shut these nodes of this cell out, and they could no longer fetch the update. */
-function listUnheard(node: Node): string[] {
-  const { cellState, membership } = node
-  const heard = upgraded.get(node) ?? new Set()
-  upgraded.set(node, heard)
-  const entries = cellState === undefined ? [] : roster(cellState.tree, originOf(membership))
-  const peerIds = [...entries].filter(({ status }) => status === 'active').map(({ peerId }) => peerId)
-  for (const peerId of peerIds)
-    if (announcedBy(node, peerId) >= SWITCH_VERSION) heard.add(peerId)
-    // Its owner may have taken it back to 0.8.0.
-    else if (node.network.status(peerId) !== undefined) heard.delete(peerId)
-  return peerIds.filter((peerId) => !heard.has(peerId))
-}
-
 /** Moves the switch when it can pass, and votes for it. @returns a function that stops this */
 export function startSwitch(node: Node): () => void {
   const { chain, membership, network } = node
@@ -90,19 +69,12 @@ export function startSwitch(node: Node): () => void {
   const findRules = () => missingRules(chain.state.policy, membership.genesis)
   if (findRules() === undefined) return () => undefined
   let dueSince: number | undefined
-  function announce(version: number): void {
-    network.ownHeads.set(HEAD, String(version))
-    network.refreshStatus()
-  }
-  // A release on trial may be rolled back, so its operator has not agreed yet.
-  void afterTrial(async () => announce(SWITCH_VERSION))
+  network.ownHeads.set(HEAD, String(OWNERS_VERSION))
+  network.refreshStatus()
   if (membership.self.role !== 'full') return () => undefined
 
   async function look(): Promise<void> {
     const [rules, { validators }] = [findRules(), chain.state]
-    const announced = announcedBy(node, membership.self.peerId)
-    const due = listUnheard(node).length === 0 ? OWNERS_VERSION : SWITCH_VERSION
-    if (announced >= SWITCH_VERSION && announced !== due) announce(due)
     const agreed = rules === undefined ? [] : listAgreed(node, rules)
     const turn = agreed.findIndex(({ key }) => peerIdOf(key) === membership.self.peerId)
     const step = rules === undefined || turn < 0 || !chain.isCurrent ? 'wait' : chooseStep(chain.state, rules, self)
@@ -138,19 +110,14 @@ export function checkSwitch(node: Node): Finding[] {
   const rules = missingRules(policy, node.membership.genesis)
   if (rules === undefined) return []
   const agreed = listAgreed(node, rules)
-  const unheard = rules.version ? listUnheard(node) : []
-  const awaited =
-    unheard.length > 0 ? unheard : validators.filter((one) => !agreed.includes(one)).map(({ key }) => peerIdOf(key))
+  const awaited = validators.filter((one) => !agreed.includes(one)).map(({ key }) => peerIdOf(key))
   const names = someOf(awaited.map((peerId) => node.membership.recall(peerId)?.name ?? peerId))
-  const who = rules.version ? 'all nodes' : 'validators with over two thirds of the power'
-  const forCells = rules.version && unheard.length === 0 ? ', and a validator speaks for its whole cell' : ''
-  const shortcut = rules.version
-    ? '. `kairos validator move policy version=9` does not wait, and shuts out nodes of 0.8.0'
-    : ''
+  const who = rules.version ? 'all validators' : 'validators with over two thirds of the power'
+  const shortcut = rules.version ? '. `kairos validator move policy version=9` does not wait' : ''
   const remedy =
     awaited.length === 0
       ? 'wait a few epochs, because the validators switch it by themselves'
-      : `the chain switches by itself once ${who} have upgraded and ended their trial; this node has not heard that from ${names}${forCells}${shortcut}`
+      : `the chain switches by itself once ${who} have upgraded; this node has not heard that from ${names}${shortcut}`
   const message = 'the chain still has the rules of an earlier release'
   if (hasSummaries(policy)) return [advice('chain rules', message, remedy)]
   return [warning('chain rules', `${message}, under which the signals of upgraded nodes do not count`, remedy)]

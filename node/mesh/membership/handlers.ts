@@ -153,11 +153,7 @@ function checkUpgrade({ membership, network }: NodeContext): Finding[] {
   })
   if (behind.length === 0) return []
   const names = someOf(behind.map(({ name }) => name).sort())
-  const leaks = behind.some(
-    ({ peerId, cell }) => cell === membership.self.cell && network.status(peerId)!.version.startsWith('0.8.'),
-  )
-  const privacy = leaks ? '; other cells can read the data of this cell until its last node has left 0.8' : ''
-  return [warning('upgrade', `calls to members of an earlier release may fail: ${names}${privacy}`, `upgrade ${names}`)]
+  return [warning('upgrade', `calls to members of an earlier release may fail: ${names}`, `upgrade ${names}`)]
 }
 
 function rankRelease(release: string): number {

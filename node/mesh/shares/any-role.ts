@@ -5,7 +5,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { callCell } from '../calls/index.ts'
 import { audienceOf } from './commands.ts'
 import type { LocalKind } from './peer-routes.ts'
-import { parseAudience, requireSharing, setShare } from './set-share.ts'
+import { parseAudience, setShare } from './set-share.ts'
 
 /** A full node needs these routes only when a light node calls them. */
 const loadRoutes = () => import('./peer-routes.ts')
@@ -29,9 +29,7 @@ export async function checkShare(
 ): Promise<Audience | undefined> {
   if (words === undefined) return undefined
   requireRight(node.membership.self.allow, ['share.write'])
-  const audience = parseAudience(node.membership, words)
-  if (node.cellState !== undefined) await requireSharing(node.cellState, audience)
-  return audience
+  return parseAudience(node.membership, words)
 }
 
 /** Like `setShare`, on a full or a light node. */

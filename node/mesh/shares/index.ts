@@ -2,5 +2,5 @@
 export { askAudiences, checkShare, recordShare } from './any-role.ts'
 export { audienceOf, audienceOfAll, MAX_SHARES, shareOf, shares, sharesOfKind, type Share } from './commands.ts'
 export { shareParam, shareRights } from './params.ts'
-export { parseAudience, requireSharing, setShare } from './set-share.ts'
+export { parseAudience, setShare } from './set-share.ts'
 export { confirmOpenings, listAllOpenings } from './restored.ts'

@@ -25,11 +25,6 @@ export function parseAudience(membership: Pick<Membership, 'self' | 'members'>, 
   })
 }
 
-/** Call it before the thing is made, so that a refusal leaves nothing behind. @throws {CodedError} E_MEMBER_OUTDATED */
-export async function requireSharing(cell: Pick<CellState, 'requireKnown'>, audience: Audience): Promise<void> {
-  if (audience.length > 0) await cell.requireKnown(shareSet.type)
-}
-
 /** Records an audience, or ends the share if it is empty. The caller has read the cell's state. */
 export async function setShare(
   cell: Pick<CellState, 'tree' | 'submit'>,

@@ -12,8 +12,6 @@ import type { QueryFilter } from './routes.ts'
 
 export const SELECT = 'select'
 
-/** Release 0.8.0 appends this to the topic of a question with conditions. */
-const REVISED = '/2'
 const PAGE_ROWS = 1000
 /** An asked node looks through this many pages, and then returns a cursor with which the requester continues. */
 const MAX_PAGES_FOR_PEER = 10
@@ -62,7 +60,7 @@ export async function* selectAt(source: Source, name: string, selection: Selecti
 
 /** Reads a peer's request for `select`. */
 export function selectionIn(given: QueryParams): Selection {
-  const what = String(given['topic']).replace(REVISED, '')
+  const what = String(given['topic'])
   const declared = declaredTable('queries')
   if (!Object.hasOwn(declared, what))
     throw new CodedError('E_QUERY_UNKNOWN', `this node does not know the query "${what}"`)

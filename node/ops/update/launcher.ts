@@ -75,7 +75,7 @@ async function enterTrial(root: string, state: LaunchState): Promise<number | un
 
 /** No store has been opened yet, so the replaced program finds everything as it left it. */
 async function refuseTrial(root: string, trial: Trial): Promise<number> {
-  await goBack(root, trial, 'it cannot replace a release before 0.8.0; update to 0.8.0 first, or install it by hand')
+  await goBack(root, trial, 'it cannot replace a release before 0.9.0; update to 0.9.0 first, or install it by hand')
   // A launcher starts the replaced program at once. An appliance goes back when its node does not come up.
   return thisProcess.launched?.hasLauncher === true ? RESTART_CODE : EXIT.refused
 }

@@ -36,7 +36,7 @@ export const phaseEntry = z.strictObject({
   meshCollapsed: z.boolean(),
   /** The number of nodes whose reports were fresh. If this and `mesh` are zero, the mesh's coherence was unknown. */
   reporting: z.int().min(0),
-  // A node writes the following fields once its chain has version 9, because release 0.8.0 cannot read them.
+  // Older entries lack the following fields.
   /** The T_sync of the clock, and whether it was in step. A site has none, so its clock cannot hide a silent sensor. */
   clock: z.tuple([length, z.boolean()]).exactOptional(),
   /** The source, the value and the lock of the headline of that epoch; null if no epoch described the present. */

@@ -27,7 +27,6 @@ import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { Journals } from './feature.ts'
 import { pinnedMemory } from './past/past.ts'
-import { isVersion9 } from '../../../consensus/chain/sites.ts'
 import { listKnownNodes } from './known-nodes.ts'
 
 /** A site signs its next report after one epoch. The second epoch names that report, and the third carries it. */
@@ -180,8 +179,7 @@ async function snapshot(
   const [{ journal }, { note, record }] = [running, params]
   const { origin, store } = journal
   const remark = { note, ...(record && { record: JSON.stringify(record) }) }
-  // Release 0.8.0 cannot read a snapshot that lists the nodes.
-  const known = isVersion9(node.chain.state.policy) && { nodes: listKnownNodes(node) }
+  const known = { nodes: listKnownNodes(node) }
   const state = { ...(await withClocks(node, await running.snapshot(remark))), ...known }
   const [entry] = await store.read(state.index)
   const taken = { origin, index: state.index, entry: entry!, ...known, note: params.shareNote ? params.note : '' }

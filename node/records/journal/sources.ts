@@ -3,7 +3,6 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { watchCalls } from './calls.ts'
 import { LAYERS, type EntryKind, type PhaseEntry, type UntimedEntry } from './entries.ts'
 import type { Journal } from './journal.ts'
-import { isVersion9 } from '../../../consensus/chain/sites.ts'
 
 /** The interval between two coherence values, which gives 8640 a day. */
 const PHASE_MS = 1000 * JOURNAL_PACE_S
@@ -138,7 +137,7 @@ export function phaseOf(
     mesh: global.isUnknown ? [0, 0] : q30(global.t),
     meshCollapsed: global.collapsed,
     reporting: global.isUnknown ? 0 : pool.freshReports,
-    ...(isVersion9(chain.state.policy) && describeSync(node)),
+    ...describeSync(node),
   }
 }
 

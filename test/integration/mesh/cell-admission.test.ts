@@ -144,7 +144,7 @@ describe('who comes in, by the agreement of a cell of three real nodes', () => {
   }
 })
 
-describe('a member that announces the chain version of a release before 0.8.0', () => {
+describe('a member that announces the chain version of a release before 0.9.0', () => {
   let cell: RealCell
   after(() => cell.close())
 
@@ -161,7 +161,7 @@ describe('a member that announces the chain version of a release before 0.8.0', 
         refused() {},
       })
     const doctor = async () => (await cell.stage.kairos('a', ['doctor', '--json'])).stdout
-    expect(await knock(6)).to.equal('E_VERSION_UNSUPPORTED')
+    expect(await knock(7)).to.equal('E_VERSION_UNSUPPORTED')
     expect(await doctor()).to.include('upgrade cellar')
     expect(await knock(CHAIN_VERSION)).to.equal(undefined)
     expect(await doctor()).not.to.include('upgrade cellar')

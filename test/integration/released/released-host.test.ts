@@ -1,5 +1,4 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
-import { expect } from 'chai'
 import { Checkout } from '../../helpers/checkout.ts'
 import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 import { LAST_RELEASE } from '../../helpers/releases.ts'
@@ -9,7 +8,6 @@ const PROFILE = ['--profile', 'test', '-q']
 describe(`a cell of today whose friend still runs release ${LAST_RELEASE}`, function () {
   this.timeout(2 * LONGEST_START_MS)
   let stage: Stage
-  let friend: { stop(): Promise<unknown> }
   let cid: string
   const join = () => stage.kairos('desk', ['folder', 'join', 'notes', stage.path('joined'), '--cell', 'friend'])
   const copy = async () => (await stage.kairos('desk', ['pin', 'status', cid])).stdout
@@ -19,7 +17,7 @@ describe(`a cell of today whose friend still runs release ${LAST_RELEASE}`, func
     const old = (...args: string[]) => stage.did('friend', args, { bin })
     stage = await Stage.open()
     await old('init', '--name', 'friend', '--cell', 'friend', ...PROFILE)
-    friend = await stage.runApart('friend', [], { bin })
+    await stage.runApart('friend', [], { bin })
     const ticket = (await old('invite', '--cell', 'home', '-q')).trim()
     await stage.did('desk', ['join', ticket, '--name', 'desk', ...PROFILE])
     const { node } = await stage.run('desk')
@@ -44,15 +42,8 @@ describe(`a cell of today whose friend still runs release ${LAST_RELEASE}`, func
   })
   after(() => stage?.close())
 
-  it('names the node to upgrade, and blames it for nothing', async () => {
-    expect((await join()).stderr).to.include('upgrade friend')
+  it('gets the folder and the copy', async () => {
     await stage.did('desk', ['pin', 'add', cid, '--with', 'friend'])
-    expect(await copy()).to.match(/unreachable.*friend runs an earlier release/s)
-  })
-
-  it('gets the folder and the copy after the upgrade', async () => {
-    await friend.stop()
-    await stage.run('friend')
     await eventually('it joins', async () => (await join()).code === 0)
     await eventually('the note arrives', () => readFile(stage.path('joined', 'note')).catch(() => false))
     await eventually('the copy is held', async () => /friend.*held/.test(await copy()))

@@ -53,7 +53,7 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
   it('are told by `doctor` which of them to upgrade', async () => {
     const doctor = async (): Promise<string> => (await stage.kairos('new', ['doctor'])).stdout
     await eventually('it names the old node', async () =>
-      /earlier release.*: old; other cells can read the data of this cell.*\n +upgrade old\n/.test(await doctor()),
+      /earlier release.*: old\n +upgrade old\n/.test(await doctor()),
     )
   })
 
@@ -109,17 +109,14 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
     }
   })
 
-  it('run an agent, and name the node to upgrade when the agent is to move there', async () => {
+  it('run an agent, which keeps its state when it moves between them', async () => {
     const script = stage.path('counter.js')
     await writeFile(script, 'export default { add: (_, me) => (me.state.total = (me.state.total ?? 0) + 1) }')
-    // The leader moves the agent to its own release, because the other member does not answer its pings.
-    await stage.kairos('new', ['agent', 'start', 'counter', script])
-    const add = async (by: string) => {
-      const { stdout } = await stage.kairos(by, ['agent', 'ask', 'counter', 'add', '--id', 'once'], binOf(by))
-      return Number(stdout) === 1
+    await did('old', 'agent', 'start', 'counter', script)
+    for (const [at, node] of ['old', 'new', 'old'].entries()) {
+      await did('new', 'agent', 'move', 'counter', node)
+      expect(Number(await did('new', 'agent', 'ask', 'counter', 'add'))).to.equal(at + 1)
     }
-    await eventually('the agent answers', async () => (await add('new')) || add('old'))
-    expect((await stage.kairos('new', ['agent', 'move', 'counter', 'old'])).stderr).to.include('upgrade old')
   })
 
   it('have the same epochs, and answer each other', async () => {
@@ -136,7 +133,7 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
     }
   })
 
-  it('confirm the results of jobs that the old node has stored, and take no random job', async () => {
+  it('confirm the results of jobs that the old node has stored', async () => {
     const how = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' }
     const { privateKey } = await crypto.subtle.generateKey(how, true, ['sign'])
     const programs = {
@@ -154,8 +151,6 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
       for (let count = 0; count < 2; count++)
         expect(await run('--label', 'is=new', '--rerun')).to.include({ result, state: 'done', node: 'new' })
     }
-    const { stderr } = await stage.kairos('new', ['job', 'run', stage.path('sign.js'), '--random'])
-    expect(stderr).to.include('E_MEMBER_OUTDATED')
   })
 
   it('decide epochs in a quiet chain whose validator is the old node', async () => {
@@ -173,10 +168,27 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
   })
 })
 
-describe(`a name that release ${LAST_RELEASE} has set`, () => {
+describe('a node of release 0.8.0', () => {
+  it('is refused, and named as the one to upgrade', async function () {
+    this.timeout(2 * LONGEST_START_MS)
+    const old = { bin: ((await Checkout.of('0b7743f')) ?? this.skip()).bin }
+    const stage = await Stage.open()
+    try {
+      await stage.did('attic', ['init', '--name', 'attic', ...PROFILE], old)
+      await stage.runApart('attic', [], old)
+      const ticket = (await stage.did('attic', ['invite', '-q'], old)).trim()
+      const { stderr } = await stage.kairos('new', ['join', ticket, '--name', 'new', ...PROFILE])
+      expect(stderr).to.match(/E_VERSION_UNSUPPORTED.*attic runs a release before 0\.9\.0; upgrade it/)
+    } finally {
+      await stage.close()
+    }
+  })
+})
+
+describe('a name that release 0.8.0 has set', () => {
   it('pins its content after the upgrade, unless that is gone', async function () {
     this.timeout(2 * LONGEST_START_MS)
-    const checkout = await Checkout.of(LAST_RELEASE)
+    const checkout = await Checkout.of('0b7743f')
     if (checkout === undefined) return this.skip()
     const [stage, old] = [await Stage.open(), { bin: checkout.bin }]
     try {

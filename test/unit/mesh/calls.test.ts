@@ -15,8 +15,8 @@ const route = (rule = {}, answers: object = { document: params }) =>
   definePeerRoute({ name: 'test/echo', from: 'mesh', summary: '', params, answers, maxBytes: 4_100_000, ...rule })
 
 describe('a call to a peer', () => {
-  let [caller, callee, answer, version] = []
-  const node = () => ({ network: { libp2p: caller, status: () => ({ name: 'nas', version }) } })
+  let [caller, callee, answer] = []
+  const node = () => ({ network: { libp2p: caller, status: () => ({ name: 'nas' }) } })
   const options = { signal: new AbortController().signal }
   const call = (asked, given = {}) => callNode(node(), callee.peerId, asked, given, options)
   const failure = (asked, given = {}) => call(asked, given).then(expect.fail, (error) => error)
@@ -81,11 +81,8 @@ describe('a call to a peer', () => {
     await until(() => ended.aborted)
   })
 
-  it('names a node that must be upgraded, but not one that is still starting', async () => {
+  it('takes a node without the protocol for one that is still starting', async () => {
     await callee.unhandle(CALLS_PROTOCOL)
-    version = '0.8.0'
-    expect(await failure(route())).to.include({ code: 'E_MEMBER_OUTDATED', hint: 'upgrade nas' })
-    version = '0.9.0'
     expect((await failure(route())).code).to.equal('E_PEER_UNREACHABLE')
   })
 })

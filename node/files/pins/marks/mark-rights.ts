@@ -26,7 +26,7 @@ export function markRights(options: MarkOptions & { share?: unknown }): OtherNee
   return [...needs, ...shareRights(options)]
 }
 
-/** Checks `--share` before anything is pinned. @throws {CodedError} E_FORBIDDEN, E_INVALID_INPUT, E_MEMBER_OUTDATED */
+/** Checks `--share` before anything is pinned. @throws {CodedError} E_FORBIDDEN, E_INVALID_INPUT */
 export async function requireMayShare(
   node: NodeContext,
   caller: Caller,

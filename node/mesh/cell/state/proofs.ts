@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { deriveProvable, hasProofSecret, type Mark, type Provable } from '../../../../consensus/cell-state/index.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../types.ts'
 
 /** This many steps take a few milliseconds. */
@@ -34,25 +34,18 @@ async function derive({ tree }: Mark, before: Promise<Provable | undefined> | un
   }
 }
 
-/** @returns false while a member runs a release that attests the state itself */
-export async function beginSalting(cell: Cell): Promise<boolean> {
-  try {
-    if (!hasProofSecret(cell.tree)) await cell.submit({ type: 'proof-secret', secret: randomBytes(32) })
-    return true
-  } catch (error) {
-    if (codeOf(error) === 'E_MEMBER_OUTDATED') return false
-    throw error
-  }
+export async function beginSalting(cell: Cell): Promise<void> {
+  if (!hasProofSecret(cell.tree)) await cell.submit({ type: 'proof-secret', secret: randomBytes(32) })
 }
 
 /**
- * Call this before a proof leaves the node. A cell of an earlier release begins to salt only here, because it cannot go
- * back to that release afterwards.
+ * Call this before a proof leaves the node. A cell that an earlier release has founded begins to salt here.
  *
- * @throws {CodedError} E_NAME_UNPROVEN if the proof would show other entries, and the cell can do better
+ * @throws {CodedError} E_NAME_UNPROVEN if the proof would show other entries
  */
 export async function requireSalted(cell: Cell, { state }: Provable): Promise<void> {
-  if (hasProofSecret(state) || !(await beginSalting(cell))) return
+  if (hasProofSecret(state)) return
+  await beginSalting(cell)
   throw new CodedError('E_NAME_UNPROVEN', 'the cell is about to attest its state in a new form', {
     hint: 'try again in a moment',
   })

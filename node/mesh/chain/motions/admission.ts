@@ -52,7 +52,6 @@ export async function inviteOperator(
     weight === 0 && !isVersion9(state.policy) ? 'E_GOVERNANCE_VERSION' : problemOfWeights([...voters, { weight }])
   if (code !== undefined) throw refuse(`${cell} cannot join with the weight ${weight}`, ERRORS[code]!.meaning)
   await cellState.read()
-  await cellState.requireKnown(operatorInvite.type)
   const document = await issue({ cell, rights: weight === 0 ? ['issue'] : ['issue', 'found'] })
   const former = invitations.get(cellState.tree, cell)
   if (former !== undefined)

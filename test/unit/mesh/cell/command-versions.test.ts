@@ -21,7 +21,7 @@ const [SELF, OTHER] = [peer('A'), peer('B')]
 function member(kept = new Map<string, Uint8Array>(), waitMs = 0) {
   const replica = new Replica()
   for (const peerId of [SELF, OTHER]) replica.run({ type: 'member-join', peerId, incarnation: bytes(1) })
-  const other: { heads: Record<string, string> | undefined } = { heads: { commands: '10' } }
+  const other: { heads: Record<string, string> | undefined } = { heads: { commands: '11' } }
   const store = {
     get: async (key: unknown) => kept.get(key as string),
     put: async (key: unknown, value: Uint8Array) => void kept.set(key as string, value),
@@ -62,7 +62,7 @@ describe('cell: commands of a later version', () => {
     await commands.submit(greeting)
     store.get = () => Promise.reject(new Error('the database was read again'))
     await commands.submit(greeting)
-    other.heads = { commands: '10' }
+    other.heads = { commands: '11' }
     expect(await commands.submit(greeting).catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
     expect(proposed).to.have.lengthOf(2)
   })
@@ -93,21 +93,12 @@ describe('cell: commands of a later version', () => {
     expect(await commands.submit(requestOf(greet, { name: 'you' })).catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
   })
 
-  it('are not needed for a command of release 0.8.0, also beside a member that is away and last ran an earlier one', async () => {
+  it('are not needed for a command of release 0.9.0, also beside a member that is away and last ran an earlier one', async () => {
     for (const kept of [new Map(), new Map([[`commands/${OTHER}`, Buffer.from('6')]])]) {
       const { versions, other } = member(kept, 60_000)
       other.heads = undefined
-      await versions.require(10, 'any')
+      await versions.require(11, 'any')
     }
-  })
-
-  it('are announced also at version 10, without which release 0.8.0 would assume version 2', async () => {
-    const { versions } = member()
-    await versions.refresh()
-    expect({ ...announcedHeads({ version: 10 }), ...versions.heads() }).to.eql({
-      commands: '10',
-      'member-commands': '2:10',
-    })
   })
 
   it('are proposed when a member announced them before it joined, and went away at once', async () => {

@@ -3,7 +3,6 @@ import { cp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { resolvePaths } from '../../../../node/base/config/paths.ts'
-import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
 import { unseal } from '../../../../node/base/storage/checksum.ts'
 import { SyncMark } from '../../../../node/base/storage/sync-mark.ts'
 import { IS_LINUX } from '../../../../node/base/system/system.ts'
@@ -142,18 +141,5 @@ describe('raft log: the journal', () => {
         await rm(file)
         expect(await findings()).to.match(/^E_CELL_LOG_CORRUPT: .* JOURNAL is missing/)
       }
-    }))
-
-  it('is not begun while a release is on trial', () =>
-    cell.using(async ({ log }) => {
-      beginTrial({})
-      try {
-        await appendEach(log, 1, 70)
-        expect(hasJournal()).to.equal(false)
-      } finally {
-        await endTrial()
-      }
-      await appendEach(log, 71, 130)
-      expect(hasJournal()).to.equal(true)
     }))
 })

@@ -26,14 +26,14 @@ function admissions(tree: Tree): Promise<string[]> {
       .admit('joiner', new Uint8Array(16))
       .then(() => 'admitted')
       .catch(({ code }) => code)
-  return Promise.all(['10', '11'].map(admit))
+  return Promise.all(['11', '12'].map(admit))
 }
 
 describe('a cell whose state needs a version of the commands', () => {
   const needing = (version: number) => edited((draft) => requireVersion(draft, version))
 
   it('admits only the nodes that know that version', async () => {
-    expect(await admissions(needing(10))).to.deep.equal(['admitted', 'admitted'])
-    expect(await admissions(needing(11))).to.deep.equal(['E_MEMBER_OUTDATED', 'admitted'])
+    expect(await admissions(needing(11))).to.deep.equal(['admitted', 'admitted'])
+    expect(await admissions(needing(12))).to.deep.equal(['E_MEMBER_OUTDATED', 'admitted'])
   })
 })

@@ -1,6 +1,4 @@
 import { expect } from 'chai'
-import { EMPTY } from '../../../../consensus/cell-state/index.ts'
-import { beginTrial, endTrial } from '../../../../node/base/host/trial.ts'
 import { checkSwitch, chooseStep, missingRules, startSwitch } from '../../../../node/mesh/chain/switch.ts'
 import { TestMesh } from '../../consensus/chain/mesh.ts'
 
@@ -82,8 +80,6 @@ describe('the step of a validator towards the switch', () => {
 })
 
 describe('a validator of a stored chain', () => {
-  afterEach(endTrial)
-
   /** Starts the validator with this number, whose peers with the numbers `agreed` send the head. */
   function start(mesh: TestMesh, at: number, agreed: number[]) {
     const { peerId, key } = mesh.validators[at]!
@@ -115,7 +111,7 @@ describe('a validator of a stored chain', () => {
   it('moves the switch only when over two thirds of the power have agreed, and names the others', async () => {
     const mesh = new TestMesh(FOUR, {}, 2)
     const { node, heads, look } = start(mesh, 0, [1])
-    expect(await look()).to.deep.equal(['told', 'told'])
+    expect(await look()).to.deep.equal(['told'])
     const [{ remedy }] = checkSwitch(node as never)
     expect(mesh.validators.map(({ peerId }) => remedy.includes(peerId))).to.deep.equal([false, false, true, true])
     heads.set(mesh.validators[2]!.peerId, { switch: '8' })
@@ -130,42 +126,19 @@ describe('a validator of a stored chain', () => {
     for (const at of [1, 2]) heads.set(mesh.validators[at]!.peerId, { switch: '9' })
     expect(await look()).not.to.include('moved')
     const [{ remedy }] = checkSwitch(node as never)
-    expect(remedy).to.include(`from ${mesh.validators[3]!.peerId}, and a validator speaks for its whole cell`)
+    expect(remedy).to.include(`from ${mesh.validators[3]!.peerId}`)
     heads.set(mesh.validators[3]!.peerId, { switch: '9' })
     expect(await look()).to.deep.equal(['moved'])
   })
 
-  it('agrees to version 9 only while no node of its cell has gone back to 0.8.0', async () => {
-    const mesh = new TestMesh({ a: 2 }, {}, 3)
-    const { node, heads, look } = start(mesh, 0, [])
-    const fellow = mesh.nodes.find(({ peerId }) => peerId !== node.membership.self.peerId)!.peerId
-    Object.assign(node, { cellState: { tree: EMPTY } })
-    Object.assign(node.membership.self, { cell: 'a' })
-    const told = []
-    for (const head of [{}, { switch: '8' }, {}]) {
-      heads.set(fellow, head)
-      await look()
-      told.push(node.network.ownHeads.get('switch'))
-    }
-    expect(told).to.deep.equal(['8', '9', '8'])
-  })
-
   it('lets the validators before it move first', async () => {
-    expect(await start(new TestMesh(FOUR, {}, 2), 1, [0, 2, 3]).look()).to.deep.equal(['told', 'told'])
+    expect(await start(new TestMesh(FOUR, {}, 2), 1, [0, 2, 3]).look()).to.deep.equal(['told'])
   })
 
-  it('neither moves nor votes on trial, and tells its peers when the trial ends', async () => {
+  it('votes for the switch that another validator has moved', async () => {
     const mesh = new TestMesh(FOUR, {}, 2)
-    beginTrial({ chain: 7 })
-    const mover = start(mesh, 0, [1, 2, 3])
     move(mesh, rulesOf(mesh))
-    const voter = start(mesh, 1, [0, 2, 3])
-    expect([await mover.look(), await voter.look()]).to.deep.equal([[], []])
-    await endTrial()
-    expect([await mover.look(), await voter.look()]).to.deep.equal([
-      ['told', 'told', 'moved'],
-      ['told', 'told', 'voted'],
-    ])
+    expect(await start(mesh, 1, [0, 2, 3]).look()).to.deep.equal(['told', 'voted'])
   })
 
   it('does nothing in a new mesh', async () => {

@@ -168,10 +168,6 @@ describe('query: a filter over many pages', () => {
     expect(await failed(limited, {}, { where: ['status=PIN_ERROR'], labels: ['region=eu'] })).to.eql([pins[5999]])
   })
 
-  it('reads the topic as release 0.8.0 names it', () => {
-    expect(selectionIn({ topic: 'pins/2' }).what).to.equal('pins')
-  })
-
   it('continues a topic whose pages have no mark', async () => {
     const names = Array.from({ length: 2000 }, (_, at) => ({ name: `n${1000 + at}` }))
     async function* source({ params: { after = '', limit } }: any) {

@@ -106,25 +106,25 @@ describe('admission: membership', () => {
       expect(code).to.equal('E_VERSION_UNSUPPORTED')
     })
 
-    it('refuses a release before 0.8.0, names only proven members, and spends no ticket on it', async () => {
+    it('refuses a release before 0.9.0, names only proven members, and spends no ticket on it', async () => {
       const ticket = await inviteBytes(alpha)
-      const hello = (change) => ({ ...helloOf(m, change), chainVersion: 6 })
+      const hello = (change) => ({ ...helloOf(m, change), chainVersion: 7 })
       const refusalOf = (who, change) => alpha.host.admit(who.peerId, hello(change)).catch(({ message }) => message)
-      expect(await refusalOf(joiner, { ticket })).to.include('joiner runs a release before 0.8.0; upgrade it')
-      expect(await refusalOf(m.beta)).to.include('beta runs a release before 0.8.0; upgrade it')
+      expect(await refusalOf(joiner, { ticket })).to.include('joiner runs a release before 0.9.0; upgrade it')
+      expect(await refusalOf(m.beta)).to.include('beta runs a release before 0.9.0; upgrade it')
       expect(alpha.listUnsupported().map(({ name }) => name)).to.deep.equal(['beta'])
       await alpha.host.admit(m.beta.peerId, helloOf(m))
       expect(alpha.listUnsupported()).to.deep.equal([])
       await redeem(m, alpha, await identity(), ticket)
     })
 
-    it('joins through no node of a release before 0.8.0, and names it', async () => {
+    it('joins through no node of a release before 0.9.0, and names it', async () => {
       const ticket = parseTicket((await alpha.invite({ role: 'light', addresses: [] })).ticket)
       const { host } = joinHost({ ticket, self: joiner.peerId, name: 'joiner', now: () => NOW })
       const { welcome } = await alpha.host.admit(joiner.peerId, host.hello())
       const answer = { ...alpha.host.hello(), welcome }
-      const refusal = await host.admit(m.alpha.peerId, { ...answer, chainVersion: 6 }).catch((error) => error)
-      expect(refusal.message).to.include('alpha runs a release before 0.8.0; upgrade it')
+      const refusal = await host.admit(m.alpha.peerId, { ...answer, chainVersion: 7 }).catch((error) => error)
+      expect(refusal.message).to.include('alpha runs a release before 0.9.0; upgrade it')
       await host.admit(m.alpha.peerId, answer)
     })
 

@@ -9,7 +9,6 @@ import { summariesIn } from '../../../../../consensus/chain/summaries/summary.ts
 import type { MeshState } from '../../../../../consensus/chain/types.ts'
 import { parseCheckpoint } from '../../../../../consensus/light/index.ts'
 import { peerIdFromKey, type Member } from '../../../../../protocols/admission/index.ts'
-import { FOLDER_HEADS } from '../../../../../protocols/status/index.ts'
 import { epochSources } from '../../../../mesh/chain/epoch-sources.ts'
 import { SummaryView } from '../../../../sensing/coherence/summaries/view.ts'
 import { createMembership, type Membership } from '../../../../mesh/membership/membership.ts'
@@ -124,8 +123,8 @@ export class LightNode {
       logger: this.#log,
       userAgent: `kairos/${version}`,
       version,
-      // Without these, a node of 0.8.0 would take a phone for an outdated device, and version 9 would wait for it for ever.
-      heads: () => ({ ...FOLDER_HEADS, switch: String(SWITCH_VERSION) }),
+      // Without this, a validator of 0.9.0 would wait for the phone for ever before it agrees to version 9.
+      heads: () => ({ switch: String(SWITCH_VERSION) }),
     })
   }
 
