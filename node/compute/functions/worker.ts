@@ -1,5 +1,4 @@
 // A thread of the runner process. Each open request has a QuickJS instance to itself, so stopping one harms no other.
-import { randomInt } from 'node:crypto'
 import type { JSValueHandle, QuickJS } from 'quickjs-wasi'
 import { cpuMs, createEngine, link, settle, webOf, type WebNeeds, readGuestCode } from '../sandbox/index.ts'
 import { CPU_MS, CPU_SHARE, LIMITS, LOAD_CPU_MS, MAX_BODY_BYTES, MEMORY_BYTES, PIECE_BYTES } from './limits.ts'
@@ -106,11 +105,8 @@ function shouldStop(): boolean {
 }
 
 async function open({ key, script, env, hasAssets, kv, web }: Loaded): Promise<Instance> {
-  // The clock's first reading seeds `Math.random`, which instances must not share.
-  let seed: number | undefined = randomInt(2 ** 40)
-  const nowMs = (): number => seed ?? turn.running.clockMs + performance.now()
+  const nowMs = (): number => turn.running.clockMs + performance.now()
   const vm = await createEngine({ script, memoryBytes: MEMORY_BYTES, shouldStop, nowMs, web })
-  seed = undefined
   using host = vm.newFunction('post', (op, number, text, data) => {
     try {
       if (turn.stop === undefined) post(op.toString(), number.toNumber(), text, data)

@@ -2,18 +2,19 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { Sandbox } from '../sandbox/index.ts'
+import { engineIn, Sandbox } from '../sandbox/index.ts'
 import type { JobStore, Entry } from './job-store.ts'
 import { capacityOf } from './capacity.ts'
 import { jobReport, jobReportFrom, jobReportRandom, type End, type Offer } from './commands.ts'
 import type { JobsConfig } from './config.ts'
 import { IdleWatch } from './idle.ts'
 import { Checker } from './operators/checker.ts'
-import { keep, resultCid, storeFile, storeResult } from './results.ts'
+import { exitCodeOf, keep, resultCid, storeFile, storeResult } from './results.ts'
 import { runSpec } from './run-spec.ts'
 import { withPrevious } from './spec.ts'
 
 const ACCIDENTS = new Set(['input', 'runner', 'storage'])
+const NOT_COMPARED = 'the stored result stands; another engine made it, and this engine gives a different one'
 const YIELDED: End = { state: 'cancelled' }
 
 export type Phase = 'queued' | 'fetching' | 'running' | 'checking'
@@ -204,9 +205,22 @@ export class Executor {
       if (end.result === (await resultCid(outcome, signal))) run.runtime = outcome.runtime
       return end
     }
+    const earlier = this.#resultOfOtherEngine(run.job, outcome.runtime)
+    if (earlier !== undefined && earlier !== (await resultCid(outcome, signal)))
+      return { message: NOT_COMPARED, ...endWith(earlier, await exitCodeOf(content, earlier, signal)) }
     if (!hadZeros) run.runtime = outcome.runtime
-    const result = await storeResult(content, outcome, signal)
-    if (exitCode === 0) return { state: 'done', result, exitCode }
-    return { state: 'failed', result, exitCode, cause: 'exit', message: `the program exited with code ${exitCode}` }
+    return endWith(await storeResult(content, outcome, signal), exitCode)
   }
+
+  /** A difference from such a result is no dispute. It may also come from a member that has taken the job over meanwhile. */
+  #resultOfOtherEngine({ id, parsed }: Entry, runtime: string | undefined): string | undefined {
+    const job = parsed.random ? undefined : this.#jobStore.get(id)
+    const result = job?.end?.result ?? job?.first
+    return result && engineIn(this.#jobStore.runtimesOf(id).get(result)) !== engineIn(runtime) ? result : undefined
+  }
+}
+
+function endWith(result: string, exitCode: number): End {
+  if (exitCode === 0) return { state: 'done', result, exitCode }
+  return { state: 'failed', result, exitCode, cause: 'exit', message: `the program exited with code ${exitCode}` }
 }

@@ -26,7 +26,12 @@ export const commitToResult = definePeerRoute({
   from: 'full nodes',
   isRepeatable: true,
   summary: 'Runs the job of another operator, and commits to its result without showing it.',
-  params: z.strictObject({ spec: bytes(1, 2048), timeLimitSeconds: z.number().min(0.001).max(86_400) }),
+  params: z.strictObject({
+    spec: bytes(1, 2048),
+    timeLimitSeconds: z.number().min(0.001).max(86_400),
+    /** The caller's engine, if the program is a script. A callee with another engine abstains. */
+    engine: z.string().max(64).exactOptional(),
+  }),
   answers: { document: z.object({ hash: bytes(32).nullable() }) },
 })
 

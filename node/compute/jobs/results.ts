@@ -1,3 +1,4 @@
+import { text } from 'node:stream/consumers'
 import { generationOf } from '../../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { addEntries, type AddEntry, type AddRow, type Content } from '../../files/content/index.ts'
@@ -35,6 +36,10 @@ async function rootOf(rows: AsyncIterable<AddRow>): Promise<string> {
   let root = ''
   for await (const { cid } of rows) root = cid
   return root
+}
+
+export async function exitCodeOf(content: Content, result: string, signal: AbortSignal): Promise<number> {
+  return Number.parseInt(await text(content.cat(`${result}/exit-code`, { length: 16 }, signal)), 10)
 }
 
 /** Computes the CID that `add` would give, without storing or announcing anything. */

@@ -26,7 +26,10 @@ const job = z
     whenLocked: gateSignal.exactOptional(),
     cause: z.string().nullable().describe('The kind of failure, such as `time` or `memory`'),
     result: cid.describe('A directory with `stdout`, `exit-code` and `out`'),
-    runtime: z.string().exactOptional().describe('The runtime and the version of ICU that made the result'),
+    runtime: z
+      .string()
+      .exactOptional()
+      .describe('The runtime, and the versions of ICU and the engine, that made the result'),
     exitCode: z.int().nullable(),
     log: cid.describe('Its stderr'),
     votes: cid.describe('The signed votes of the operators that checked it'),

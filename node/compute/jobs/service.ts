@@ -25,7 +25,7 @@ function peerHandlers({ executor }: Parts, tenantJobs: TenantJobs): Handler[] {
   return [
     servePeer(jobProgress, ({ params }) => executor.progress(params.job)),
     servePeer(commitToResult, async ({ params }, peer) => ({
-      hash: await tenantJobs.commit(peer, params.spec, params.timeLimitSeconds),
+      hash: await tenantJobs.commit(peer, params),
     })),
     servePeer(revealResult, ({ params }, peer) => tenantJobs.reveal(peer, params.job)),
   ]

@@ -8,7 +8,8 @@ const HINTS: Record<string, string> = {
   memory: 'raise --memory, or read large inputs in pieces',
   output: 'raise --max-output if the program needs to write more',
   input: 'check that a running node has the program and its inputs',
-  operators: 'an operator opts in by setting jobs.guest_seconds_per_day',
+  operators:
+    'an operator opts in by setting jobs.guest_seconds_per_day, and one that abstains needs the same release as this node',
 }
 
 export function failureOf({ state, cause, reason }: Pick<JobDocument, 'state' | 'cause' | 'reason'>): CodedError {

@@ -12,6 +12,8 @@ import { isHosted, type WebNeeds } from './web.ts'
 
 /** Allows about 1000 nested calls. */
 const MAX_STACK_BYTES = 256 * 1024
+/** The state in which `Math.random` of a repeatable script begins. Stored results were made with its sequence. */
+const RANDOM_STATE = 0x69d5159f2d86e13cn
 
 export interface EngineOptions {
   /** The code that the host evaluates can import `./MAIN`. */
@@ -19,7 +21,7 @@ export interface EngineOptions {
   memoryBytes: number
   /** QuickJS calls this about every 10 000 operations, at the same points in every run. True stops the script. */
   shouldStop?: () => boolean
-  /** The script's clock. Its first reading also seeds `Math.random`. */
+  /** The script's clock. */
   nowMs?: () => number
   /** Adds the web APIs to a script of runtime 1. */
   web?: WebNeeds | undefined
@@ -63,9 +65,10 @@ export async function createEngine(options: EngineOptions): Promise<QuickJS> {
       },
       random_get(at: number, length: number) {
         const bytes = new Uint8Array(memory.buffer, at, length)
-        // The engine takes four bytes when it starts. After that, only the `crypto` of runtime 1 asks.
+        // The engine takes its seeds when it starts, with eight bytes for `Math.random`. After that, only the `crypto` of runtime 1 asks.
         if (!isRepeatable) randomFillSync(bytes)
         else if (isMade) throw new Stop('exception', NEEDS_RANDOM)
+        else if (length === 8) new DataView(memory.buffer).setBigUint64(at, RANDOM_STATE, true)
         else bytes.fill(0x5a)
         return 0
       },

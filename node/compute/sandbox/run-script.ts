@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto'
 import { EvalFlags, JSException, type JSValueHandle, type QuickJS } from 'quickjs-wasi'
 import { createEngine, describeException, settle } from './engine.ts'
 import { inSource } from './host/stack.ts'
@@ -100,14 +99,12 @@ export async function runScript(script: Script, world: World): Promise<number> {
   const { task } = world
   let [fuel, nowMs] = [task.fuel ?? Infinity, START_MS]
   let stopped: Stop | undefined
-  const isRepeatable = task.seed !== undefined
-  const firstReadings = isRepeatable ? [] : [randomInt(2 ** 40)]
   const vm = await createEngine({
     script,
     memoryBytes: task.memoryBytes,
     isJob: true,
-    isRepeatable,
-    nowMs: () => firstReadings.pop() ?? nowMs++,
+    isRepeatable: task.seed !== undefined,
+    nowMs: () => nowMs++,
     web: isMarked(script) ? webOf(script) : undefined,
     shouldStop() {
       if ((fuel -= FUEL_PER_POLL) < 0) stopped ??= outOfFuel(task)

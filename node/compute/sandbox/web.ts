@@ -77,8 +77,12 @@ export const withRuntime = ({ main, files }: Script): Script => ({ main, files: 
 /** Says whether a node that has only runtime 1 could compute something else. */
 export const needsHost = (script: Script): boolean => isHosted(script) && HOSTED.test(script.files[script.main]!)
 
+/** The version of `quickjs-wasi`. Another one may show a script other built-ins, messages or limits, so results are not compared across them. */
+export const SCRIPT_ENGINE = 'QuickJS 3.12.0'
 /** The versions on which the results of runtime 2 depend. */
-export const HOST_RUNTIME = `runtime 2, ICU ${process.versions['icu']}, tz ${process.versions['tz']}`
-export const ENGINE_RUNTIME = 'runtime 1'
+export const HOST_RUNTIME = `runtime 2, ICU ${process.versions['icu']}, tz ${process.versions['tz']}, ${SCRIPT_ENGINE}`
 export const MODULE_RUNTIME = 'WASI preview 1'
-export const runtimeOf = (script: Script): string => (isHosted(script) ? HOST_RUNTIME : ENGINE_RUNTIME)
+export const runtimeOf = (script: Script): string => (isHosted(script) ? HOST_RUNTIME : `runtime 1, ${SCRIPT_ENGINE}`)
+
+/** @returns undefined for a module, whose result depends on no engine, and for a script of a release before 0.10.0 */
+export const engineIn = (runtime: string | undefined): string | undefined => /QuickJS \S+$/.exec(runtime ?? '')?.[0]

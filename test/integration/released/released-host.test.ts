@@ -1,26 +1,30 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { expect } from 'chai'
 import { Checkout } from '../../helpers/checkout.ts'
+import { command } from '../../helpers/compute/wasm-text.ts'
 import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
 import { LAST_RELEASE } from '../../helpers/releases.ts'
 
 const PROFILE = ['--profile', 'test', '-q']
+const env = { KAIROS_JOBS_GUEST_SECONDS_PER_DAY: '3600' }
 
 describe(`a cell of today whose friend still runs release ${LAST_RELEASE}`, function () {
   this.timeout(2 * LONGEST_START_MS)
   let stage: Stage
   let cid: string
+  let bin: string
   const join = () => stage.kairos('desk', ['folder', 'join', 'notes', stage.path('joined'), '--cell', 'friend'])
   const copy = async () => (await stage.kairos('desk', ['pin', 'status', cid])).stdout
 
   before(async function () {
-    const { bin } = (await Checkout.of(LAST_RELEASE)) ?? this.skip()
+    bin = ((await Checkout.of(LAST_RELEASE)) ?? this.skip()).bin
     const old = (...args: string[]) => stage.did('friend', args, { bin })
     stage = await Stage.open()
     await old('init', '--name', 'friend', '--cell', 'friend', ...PROFILE)
-    await stage.runApart('friend', [], { bin })
+    await stage.runApart('friend', [], { bin, env })
     const ticket = (await old('invite', '--cell', 'home', '-q')).trim()
     await stage.did('desk', ['join', ticket, '--name', 'desk', ...PROFILE])
-    const { node } = await stage.run('desk')
+    const { node } = await stage.run('desk', env)
     const operator = [
       '--name',
       'home',
@@ -48,4 +52,17 @@ describe(`a cell of today whose friend still runs release ${LAST_RELEASE}`, func
     await eventually('the note arrives', () => readFile(stage.path('joined', 'note')).catch(() => false))
     await eventually('the copy is held', async () => /friend.*held/.test(await copy()))
   })
+
+  for (const asker of ['desk', 'friend'])
+    it(`agrees on a module that ${asker} has checked, and disputes no script`, async () => {
+      async function check(name, program) {
+        await writeFile(stage.path(name), program)
+        const args = ['job', 'run', stage.path(name), '--operators', '2', '--env', `BY=${asker}`]
+        return stage.kairos(asker, args, asker === 'friend' ? { bin } : {})
+      }
+      const script = await check('clock.js', 'export default () => performance.now()')
+      expect(script.stderr).to.match(/2 operators must agree, but only 1 voted: .*it abstains/)
+      const module = await check('print.wasm', command('(call $print (i32.const 16))'))
+      expect(module.code, module.stderr).to.equal(0)
+    })
 })

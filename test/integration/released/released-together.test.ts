@@ -153,6 +153,16 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
     }
   })
 
+  it('let a stored result stand that today’s engine computes differently', async () => {
+    await writeFile(stage.path('clock.js'), 'export default () => performance.now()')
+    const run = (...flags: string[]) => read<{ result: string }>('new', 'job', 'run', stage.path('clock.js'), ...flags)
+    const { result } = await run('--label', 'is=old')
+    const again = await run('--label', 'is=new', '--rerun')
+    expect(again).to.include({ result, state: 'done', node: 'new' })
+    expect(again.reason).to.include('the stored result stands')
+    expect(again.runtime).not.to.include('QuickJS')
+  })
+
   it('decide epochs in a quiet chain whose validator is the old node', async () => {
     type Status = { chain: { role: string; problem: unknown } }
     const chainOf = async (node: string) => (await read<Status>(node, 'status')).chain

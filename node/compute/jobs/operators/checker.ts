@@ -1,21 +1,21 @@
 import { hash } from 'node:crypto'
-import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
-import { messageOf } from '../../../../protocols/shared/errors.ts'
+import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { ParamsOf } from '../../../base/http/route.ts'
 import { callNode } from '../../../mesh/calls/index.ts'
 import { fullNodesOf } from '../../../mesh/membership/index.ts'
 import { sharedContent } from '../../../files/shared-content/index.ts'
-import { HOST_RUNTIME } from '../../sandbox/index.ts'
+import { engineIn, HOST_RUNTIME } from '../../sandbox/index.ts'
 import type { End, Terms } from '../commands.ts'
 import { commitToResult, revealResult } from '../peer-routes.ts'
 import { probe } from '../peers.ts'
-import { resultCid, storeFile, storeResult, type Exited } from '../results.ts'
+import { exitCodeOf, resultCid, storeFile, storeResult, type Exited } from '../results.ts'
 import { idOf, specCodec, type Spec } from '../spec.ts'
 import { tally } from './tally.ts'
 import { faultOfVote, signVote, type Vote } from './votes.ts'
@@ -26,9 +26,14 @@ interface Commitment {
   hash: Uint8Array
 }
 
+type CommitRequest = ParamsOf<typeof commitToResult>
 type SignedVote = Vote & { node: string; signature: string }
 
 const runtimeRow = z.object({ runtime: z.string().regex(/^[\w ,.]{1,64}$/) })
+
+/** A node of 0.9.0 refuses the parameter that names our engine, and so abstains. */
+const whyAbsent = (error: unknown): string =>
+  codeOf(error) === 'E_PARAMETER' ? 'it abstains, because its release runs scripts in another engine' : messageOf(error)
 
 /** The cells of the other operators. */
 export function otherCells({ chain, membership }: NodeContext): string[] {
@@ -56,7 +61,9 @@ export class Checker {
     const job = idOf(spec)
     const absent: string[] = []
     const vote = { mesh: membership.meshId, job, cell: membership.self.cell, result: await resultCid(own, signal) }
-    const commitments = await this.#commitments(spec, terms, absent, signal)
+    const engine = engineIn(own.runtime)
+    const request = { spec, timeLimitSeconds: terms.timeLimitSeconds, ...(engine !== undefined && { engine }) }
+    const commitments = await this.#commitments(request, terms, absent, signal)
     const revealed = await Promise.all(
       commitments.map((one) =>
         this.#reveal(job, one, signal).catch((error: unknown) => void absent.push(`${one.cell}: ${messageOf(error)}`)),
@@ -75,8 +82,8 @@ export class Checker {
     const end = tally(votes, terms.agree, absent)
     end.votes = await storeFile(content, Buffer.from(`${JSON.stringify(votes, null, 2)}\n`), signal)
     if (end.result === undefined) return end
-    const exitCode = await text(content.cat(`${end.result}/exit-code`, { length: 16 }, signal))
-    return exitCode === '0\n' ? { ...end, exitCode: 0 } : { ...end, state: 'failed', cause: 'exit' }
+    const exitCode = await exitCodeOf(content, end.result, signal)
+    return exitCode === 0 ? { ...end, exitCode } : { ...end, state: 'failed', cause: 'exit' }
   }
 
   /** A vote has no room for its runtime, so the voter is asked. The signature does not cover the answer. */
@@ -86,7 +93,13 @@ export class Checker {
   }
 
   /** A cell that refuses is replaced by the next. The order differs from job to job, which spreads the work. */
-  async #commitments(spec: Uint8Array, terms: Terms, absent: string[], ended: AbortSignal): Promise<Commitment[]> {
+  async #commitments(
+    request: CommitRequest,
+    terms: Terms,
+    absent: string[],
+    ended: AbortSignal,
+  ): Promise<Commitment[]> {
+    const { spec } = request
     const signal = anySignal([ended, AbortSignal.timeout(Math.ceil(2000 * terms.timeLimitSeconds) + 60_000)])
     const rank = (cell: string): string => hash('sha256', `${idOf(spec)} ${cell}`)
     const cells = otherCells(this.#node).sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
@@ -99,9 +112,9 @@ export class Checker {
         await shared.lend(cell, [program, stdin, ...Object.values(inputs)], asked.signal)
         for (const node of fullNodesOf(this.#node, cell).slice(0, 4).map(String)) {
           try {
-            return commitments.push({ cell, node, hash: await this.#commit(node, cell, spec, terms, signal) })
+            return commitments.push({ cell, node, hash: await this.#commit(node, cell, request, signal) })
           } catch (error) {
-            reason = signal.aborted ? 'it did not finish in time' : messageOf(error)
+            reason = signal.aborted ? 'it did not finish in time' : whyAbsent(error)
           }
         }
         absent.push(`${cell}: ${reason}`)
@@ -112,10 +125,9 @@ export class Checker {
     return commitments
   }
 
-  async #commit(node: string, cell: string, spec: Uint8Array, terms: Terms, signal: AbortSignal): Promise<Uint8Array> {
-    const { timeLimitSeconds } = terms
+  async #commit(node: string, cell: string, request: CommitRequest, signal: AbortSignal): Promise<Uint8Array> {
     for (;;) {
-      const answer = await callNode(this.#node, node, commitToResult, { spec, timeLimitSeconds }, { signal })
+      const answer = await callNode(this.#node, node, commitToResult, request, { signal })
       const member = this.#node.membership.member(node)
       if (member?.cell !== cell || member.role !== 'full') throw new Error('the peer is not a full node of that cell')
       if (answer.hash !== null) return answer.hash

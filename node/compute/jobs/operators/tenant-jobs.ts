@@ -4,12 +4,12 @@ import type { Member } from '../../../../protocols/admission/types.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import type { DocumentOf } from '../../../base/http/route.ts'
+import type { DocumentOf, ParamsOf } from '../../../base/http/route.ts'
 import { sharedContent } from '../../../files/shared-content/index.ts'
-import { Sandbox } from '../../sandbox/index.ts'
+import { engineIn, Sandbox, SCRIPT_ENGINE } from '../../sandbox/index.ts'
 import { capacityOf } from '../capacity.ts'
 import type { JobsConfig } from '../config.ts'
-import { SALT_BYTES, type revealResult } from '../peer-routes.ts'
+import { SALT_BYTES, type commitToResult, type revealResult } from '../peer-routes.ts'
 import { resultCid, storeResult, type Exited } from '../results.ts'
 import { runSpec } from '../run-spec.ts'
 import { idOf, MIB, specCodec, type Spec } from '../spec.ts'
@@ -32,6 +32,8 @@ interface Round {
 }
 
 const refusal = (message: string): CodedError => new CodedError('E_JOB_REFUSED', message)
+const abstention = (): CodedError =>
+  refusal(`it abstains, because it runs scripts in another engine (${SCRIPT_ENGINE})`)
 
 /** Runs the jobs of other operators, one at a time, in a runner of their own and within the operator's budget. */
 export class TenantJobs {
@@ -50,13 +52,13 @@ export class TenantJobs {
   /** @returns null if the job has not ended yet */
   async commit(
     { peerId: peer, cell }: Member,
-    bytes: Uint8Array,
-    timeLimitSeconds: number,
+    { spec: bytes, timeLimitSeconds, engine }: ParamsOf<typeof commitToResult>,
   ): Promise<Uint8Array | null> {
     const { enabled, guest_seconds_per_day } = this.#config
     if (!enabled || guest_seconds_per_day === 0) throw refusal('it runs no jobs for other operators')
     const [spec, job] = [specCodec.decode(bytes), idOf(bytes)]
     if (spec.random) throw refusal('the result of a random job cannot be compared')
+    if (engine !== undefined && engine !== SCRIPT_ENGINE) throw abstention()
     const { memoryBytes } = capacityOf(this.#config)
     if (spec.memoryBytes > memoryBytes) throw refusal(`it gives a job at most ${memoryBytes / MIB} MiB of memory`)
     if (this.#rounds.get(peer)?.job !== job) {
@@ -70,6 +72,8 @@ export class TenantJobs {
     try {
       const ended = await Promise.race([round.ended, delay(LONG_POLL_MS, undefined, { ref: false })])
       if (ended === undefined) return null
+      // A caller of 0.9.0 names no engine, and only the run has shown that its program is a script.
+      if (engineIn(ended.outcome.runtime) !== engine) throw abstention()
       round.isCommitted = true
       return commitmentOf(ended.vote, round.salt)
     } catch (error) {

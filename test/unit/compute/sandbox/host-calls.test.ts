@@ -1,6 +1,7 @@
 import { gunzipSync } from 'node:zlib'
 import { expect } from 'chai'
-import { createEngine, Sandbox } from '../../../../node/compute/sandbox/index.ts'
+import { createEngine, Sandbox, SCRIPT_ENGINE } from '../../../../node/compute/sandbox/index.ts'
+import manifest from '../../../../package.json' with { type: 'json' }
 import { COMPUTATIONS } from '../../../helpers/compute/computations.ts'
 import { runScript } from '../../../helpers/compute/scripts.ts'
 import { inFull } from '../../../helpers/in-full.ts'
@@ -15,6 +16,12 @@ const SIGNING = [
 ]
 const DATA = Uint8Array.of(7)
 const literal = (value: object) => JSON.stringify(value).replace(/\{"0":1[^}]*\}/, 'Uint8Array.of(1, 0, 1)')
+
+describe('the engine of scripts', () => {
+  it('has the label of its version', () => {
+    expect(SCRIPT_ENGINE).to.equal(`QuickJS ${manifest.dependencies['quickjs-wasi']}`)
+  })
+})
 
 inFull.describe('what a script asks of Node', () => {
   const sandbox = new Sandbox()
