@@ -9,6 +9,7 @@ import { ROLES } from '../../base/host/roles.ts'
 import { circleOf, isOfCell, readsAllContent } from '../../mesh/membership/of-cell.ts'
 import { names } from '../../files/names/feature.ts'
 import type { PinService } from '../../files/pins/open.ts'
+import { VERSION_WITH_PARTS, versionOnDemand } from '../../base/storage/database.ts'
 import { LevelDatastore } from '../../base/storage/datastore.ts'
 import { sharedContent } from '../../files/shared-content/feature.ts'
 import { isForMesh, rootsChangedBy } from '../../files/pins/marks/grants.ts'
@@ -33,6 +34,7 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       datastore: new LevelDatastore(database.sublevel('helia')),
       blocksPath: runtime.paths.blocks,
       pinIndex: database.sublevel('local-pins'),
+      mayShareParts: versionOnDemand(database, VERSION_WITH_PARTS),
       healthRecords: database.sublevel('block-health'),
       // A backup with secrets includes the stores that have this prefix.
       builtIndex: database.sublevel('feature-built-roots'),

@@ -26,6 +26,8 @@ import { IS_WINDOWS } from '../system/system.ts'
 
 /** Version of the data layout. A newer store is refused, an older one is migrated, none is ever downgraded. */
 export const DATA_VERSION = 1
+/** The node's own database gets this version when a pin first records parts (`node/files/content/pins/parts.ts`). */
+export const VERSION_WITH_PARTS = 2
 const META = 'kairos-meta'
 const VERSION_KEY = 'version'
 
@@ -140,9 +142,10 @@ export async function openDatabase(directory: string, options: DatabaseOptions):
     mark = await SyncMark.open(directory, sequence, options.flushesMark)
     const database = new LevelDatabase(level, mark, { explain, onFatal })
     declareFormat(USUAL_FORMAT, DATA_VERSION)
-    if (options.newestVersion !== undefined) declareFormat(formatOf(directory), options.newestVersion)
+    const { newestVersion = options.migrations === 'node' ? VERSION_WITH_PARTS : undefined } = options
+    if (newestVersion !== undefined) declareFormat(formatOf(directory), newestVersion)
     FORMATS.set(database, formatOf(directory))
-    const isNew = await checkVersion(level, database, directory, options.newestVersion ?? DATA_VERSION)
+    const isNew = await checkVersion(level, database, directory, newestVersion ?? DATA_VERSION)
     if (options.migrations !== undefined)
       await runMigrations(options.migrations, { database, directory, meta: database.sublevel(META), isNew })
     opened = true
@@ -306,6 +309,17 @@ export async function setVersion(database: Database, version: number): Promise<v
     throw new CodedError('E_UPDATE_TRIAL', `the ${format} cannot get version ${version} while this release is on trial`)
   const [meta, value] = [database.sublevel(META), Buffer.from(String(version))]
   if (!value.equals((await meta.get(VERSION_KEY))!)) await meta.put(VERSION_KEY, value)
+}
+
+/** Returns a function that gives a database a version when it is first needed. It answers false while a trial forbids that. */
+export function versionOnDemand(database: Database, version: number): () => Promise<boolean> {
+  let isSet = false
+  return async () => {
+    if (isSet) return true
+    if (writableVersion(FORMATS.get(database) ?? '', version, USUAL_FORMAT) < version) return false
+    await setVersion(database, version)
+    return (isSet = true)
+  }
 }
 
 /** @returns whether the database is new */

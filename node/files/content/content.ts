@@ -83,7 +83,8 @@ class ContentService implements Content {
   constructor(init: ContentInit) {
     this.#init = init
     const maxBlockBytes = Math.min(init.limits.maxBlockBytes ?? MAX_BLOCK_BYTES, MAX_BLOCK_BYTES)
-    const logError = (text: string): void => init.log.forComponent('kairos:content').error('%s', text)
+    const log = init.log.forComponent('kairos:content')
+    const logError = (text: string): void => log.error('%s', text)
     const reportDamage = limitDamageReports(logError)
     this.#store = new BlockStore({
       path: init.blocksPath,
@@ -111,14 +112,12 @@ class ContentService implements Content {
       onReplaced: (cid) => this.health.damage.noteDamaged(cid, `the stored block ${cid} was damaged and is replaced`),
       onDirectoryGone: () => this.health.searchMissing(),
       onIndexLost: (packs) => logError(`the block store has lost its index, and rebuilds it from its packs (${packs})`),
-      onIndexDamaged: (error) =>
-        init.log
-          .forComponent('kairos:content')
-          .error('the index of the block store is damaged and is rebuilt - %e', error),
+      onIndexDamaged: (error) => log.error('the index of the block store is damaged and is rebuilt - %e', error),
       ...(init.onFatal !== undefined && { onFatal: init.onFatal }),
     })
     this.local = createLocalPins({
       sublevel: init.pinIndex,
+      mayShare: init.mayShareParts,
       now: init.now ?? machineTime,
       store: this.#store,
       onBroken: (root) => this.health.damage.noteBroken(root),

@@ -24,6 +24,8 @@ export interface ContentInit {
   blocksPath: string
   /** The sublevel for the index of local pins. */
   pinIndex: Sublevel
+  /** Is asked before the index records parts, which a rollback to 0.9.0 could not read. */
+  mayShareParts?: () => Promise<boolean>
   /** Holds the records of the roots that this node has built. */
   builtIndex: Sublevel
   /** Holds the damage log and the position of the scrub. */

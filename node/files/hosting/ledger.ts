@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -11,6 +12,8 @@ import type { Tenant } from './commands.ts'
 const MIN_BLOCK_BYTES = 256
 const MAX_NEW_BLOCKS = 1_048_576
 const SWEEP_ROWS = 4096
+/** A recount keeps so many rows in memory. Beyond them it begins a new round, and writes every row again. */
+const MAX_RECOUNT_ROWS = 524_288
 
 interface Total extends Pick<Tenant, 'added' | 'freed'> {
   /** Only rows of this round count. Older rows still tell the size of a block, so a recount reads no leaf. */
@@ -26,6 +29,13 @@ export interface Addition {
   bytes: number
   rows: Map<string, Row>
 }
+
+/** While a recount has its `rows` in memory, only they count, and those in the store just tell sizes. */
+interface View {
+  rows: Map<string, Row> | undefined
+}
+
+const newRound = (): string => randomUUID().slice(0, 8)
 
 export interface Walk {
   get: GetBlock
@@ -66,27 +76,63 @@ export class Ledger {
 
   async catchUp({ added, freed }: Tenant, roots: () => string[], walk: Recount): Promise<void> {
     if (this.#total.added === added && this.#total.freed === freed) return
-    const isRecount = this.#total.freed !== freed
-    if (isRecount) this.#total = { round: randomUUID().slice(0, 8), bytes: 0, added: '', freed }
-    const all = roots()
+    if (this.#total.freed === freed) {
+      for await (const addition of this.#additionsOf(roots(), walk)) await this.add(addition, '')
+      return this.add({ bytes: 0, rows: new Map() }, added)
+    }
+    // The total matches no mark until the recount has ended, so one that is cut off is repeated.
+    this.#total = { round: this.#total.round || newRound(), bytes: 0, added: '', freed: '' }
+    await this.add({ bytes: 0, rows: new Map() }, '')
+    await this.#recount(roots(), walk)
+    this.#total = { ...this.#total, freed }
+    await this.add({ bytes: 0, rows: new Map() }, added)
+  }
+
+  /** Counts all roots in memory, and writes only the rows that differ, so that dropping a version writes little. */
+  async #recount(roots: readonly string[], walk: Recount): Promise<void> {
+    const counted: Addition = { bytes: 0, rows: new Map() }
+    const view: View = { rows: counted.rows }
+    for await (const addition of this.#additionsOf(roots, walk, view)) {
+      if (view.rows === undefined) {
+        await this.add(addition, '')
+        continue
+      }
+      counted.bytes += addition.bytes
+      for (const [hash, row] of addition.rows) counted.rows.set(hash, row)
+      if (counted.rows.size <= MAX_RECOUNT_ROWS) continue
+      this.#total = { ...this.#total, round: newRound() }
+      for (const row of counted.rows.values()) row[0] = this.#total.round
+      await this.add(counted, '')
+      view.rows = undefined
+    }
+    if (view.rows === undefined) return this.#deleteRows(([round]) => round !== this.#total.round)
+    await this.#deleteRows((row, hash) => {
+      const isCounted = counted.rows.has(hash)
+      if (isDeepStrictEqual(counted.rows.get(hash), row)) counted.rows.delete(hash)
+      return !isCounted
+    })
+    await this.add(counted, '')
+  }
+
+  /** Yields what each root adds. The caller must count an addition before it asks for the next. */
+  async *#additionsOf(roots: readonly string[], walk: Recount, view?: View): AsyncGenerator<Addition> {
     let lost: ReadonlySet<string> | undefined
-    for (const [at, root] of all.entries()) {
+    for (const [at, root] of roots.entries()) {
       walk.signal.throwIfAborted()
       if (lost?.has(root)) continue
       // A root that has lost a block must not stop the tenant from sending it again.
-      const addition = await this.measure(root, walk).catch(() => walk.signal.throwIfAborted())
-      if (addition === undefined) lost ??= await walk.lostAmong(all.slice(at + 1).filter((one) => !this.#knows(one)))
-      else if (addition.rows.size > 0) await this.add(addition, '')
+      const addition = await this.measure(root, walk, view).catch(() => walk.signal.throwIfAborted())
+      if (addition === undefined)
+        lost ??= await walk.lostAmong(roots.slice(at + 1).filter((one) => !this.#knows(one, view)))
+      else if (addition.rows.size > 0) yield addition
     }
-    await this.add({ bytes: 0, rows: new Map() }, added)
-    if (isRecount) await this.#deleteRows(([round]) => round !== this.#total.round)
   }
 
   /** Fetches what a root adds, and writes nothing. */
-  async measure(text: string, { get, signal, charge }: Walk): Promise<Addition> {
+  async measure(text: string, { get, signal, charge }: Walk, view?: View): Promise<Addition> {
     const { round } = this.#total
     const addition: Addition = { bytes: 0, rows: new Map() }
-    const rowOf = (cid: CID): Row | undefined => addition.rows.get(keyOf(cid.multihash.bytes)) ?? this.#read(cid)
+    const rowOf = (cid: CID): Row | undefined => addition.rows.get(keyOf(cid.multihash.bytes)) ?? this.#read(cid, view)
     const count = (cid: CID, size: number): void => {
       const row = rowOf(cid)
       const walked = row?.[0] === round ? row[2] : undefined
@@ -137,9 +183,9 @@ export class Ledger {
   }
 
   /** Whether a root has been counted, or can be counted without reading it. */
-  #knows(root: string): boolean {
+  #knows(root: string, view: View | undefined): boolean {
     const cid = CID.parse(root)
-    const row = this.#read(cid)
+    const row = this.#read(cid, view)
     return row !== undefined && (isLeaf(cid) || row[0] === this.#total.round)
   }
 
@@ -147,15 +193,18 @@ export class Ledger {
     return Buffer.concat([Buffer.from(`${this.#cell}:`), multihash])
   }
 
-  #read(cid: CID): Row | undefined {
-    const stored = this.#store.getSync(this.#keyOf(cid.multihash.bytes))
-    return stored && dagCbor.decode(stored)
+  #read({ multihash }: CID, view: View | undefined): Row | undefined {
+    const counted = view?.rows?.get(keyOf(multihash.bytes))
+    if (counted !== undefined) return counted
+    const stored = this.#store.getSync(this.#keyOf(multihash.bytes))
+    const row = stored && dagCbor.decode<Row>(stored)
+    return row && view?.rows ? ['', row[1], []] : row
   }
 
-  async #deleteRows(isOld: (row: Row) => boolean): Promise<void> {
+  async #deleteRows(isOld: (row: Row, hash: string) => boolean): Promise<void> {
     const writes: Write[] = []
     for await (const [key, value] of this.#store.entries({ gte: `${this.#cell}:`, lt: `${this.#cell};` })) {
-      if (isOld(dagCbor.decode(value))) writes.push({ type: 'del', key })
+      if (isOld(dagCbor.decode(value), keyOf(key.subarray(this.#cell.length + 1)))) writes.push({ type: 'del', key })
       if (writes.length === SWEEP_ROWS) await this.#store.batch(writes.splice(0), { sync: false })
     }
     if (writes.length > 0) await this.#store.batch(writes, { sync: false })

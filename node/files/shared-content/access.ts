@@ -73,12 +73,17 @@ export class Access {
     this.#unread = this.#node.cellState && pins(this.#node.cellState.tree)
   }
 
-  /** The store is never asked for the block, so a refusal is the same whether or not the block exists. */
-  async mayServe(peerId: string, cid: CID): Promise<boolean> {
+  /**
+   * The store is never asked for the block, so a refusal is the same whether or not the block exists.
+   *
+   * @param options.isQuick - nothing is indexed for the answer, so false may be wrong
+   */
+  async mayServe(peerId: string, cid: CID, { isQuick = false } = {}): Promise<boolean> {
     const reader = this.#node.membership.member(peerId)
     if (reader === undefined) return false
     const readsContent = READERS.includes(reader.role) && holds(this.#node.membership.limitOf(peerId), ['content.read'])
-    if (await this.#isInScope({ peerId, cell: reader.cell, role: reader.role, readsContent }, cid)) return true
+    if (await this.#isInScope({ peerId, cell: reader.cell, role: reader.role, readsContent }, cid, isQuick)) return true
+    if (isQuick) return false
     return this.#node.ifRunning(folderHome)?.mayFetch(reader, cid) ?? false
   }
 
@@ -86,10 +91,11 @@ export class Access {
     return this.#isInScope({ peerId: cell, cell, role: 'full', readsContent: true }, cid)
   }
 
-  async #isInScope(reader: Reader, cid: CID): Promise<boolean> {
+  async #isInScope(reader: Reader, cid: CID, isQuick = false): Promise<boolean> {
     const { peerId } = reader
     const last = this.#lastScopes.get(peerId)
-    if (last !== undefined && this.#index.has({ scope: last, cid }) && this.#isOpen(reader, last, cid)) return true
+    if (last !== undefined && this.#index.isKnownIn({ scope: last, cid }) && this.#isOpen(reader, last, cid))
+      return true
     for (;;) {
       const isComplete = !this.#isBehind
       for await (const scope of this.#index.scopesOf(cid)) {
@@ -98,7 +104,7 @@ export class Access {
         this.#lastScopes.set(peerId, scope)
         return true
       }
-      if (isComplete) return false
+      if (isComplete || isQuick) return false
       await (this.#step ??= this.#advance().finally(() => (this.#step = undefined)))
     }
   }

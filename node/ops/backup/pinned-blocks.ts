@@ -6,7 +6,6 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Summary } from './archive.ts'
 import type { Row } from './frames.ts'
 
-const PAGE_BLOCKS = 512
 /** A block that pins share is written once while it is among this many; writing it twice only costs space. */
 const REMEMBERED_BLOCKS = 100_000
 const READ_AHEAD = { tasks: 8, weight: Infinity, weightOf: () => 0 }
@@ -82,10 +81,7 @@ async function* heldBlocks(
   let isWhole = held?.state === 'pinned'
   // Opening the list of a pin's blocks costs more than reading a small file.
   const isOneBlock = isWhole && held?.blocks === 1 && !isInline(root)
-  for (let after: Uint8Array | undefined; ;) {
-    const page = isOneBlock
-      ? [root]
-      : await content.local.blocksOf(root, { limit: PAGE_BLOCKS, ...(after && { after }) })
+  for await (const page of isOneBlock ? [[root]] : content.local.allBlocksOf(root)) {
     const wanted = page.filter((cid) => !written.has(nameOf(cid)))
     // A restore checks the hashes, so the checksums are enough to find damage here.
     const read = async (cid: CID) => ({ cid, bytes: await content.stored(cid, 'checksum', { isForSending }) })
@@ -93,9 +89,8 @@ async function* heldBlocks(
       if (bytes === undefined) isWhole = false
       else yield { cid, bytes }
     }
-    if (page.length < PAGE_BLOCKS) return isWhole && (await content.local.get(root))?.state === 'pinned'
-    after = page.at(-1)!.multihash.bytes
   }
+  return isWhole && (await content.local.get(root))?.state === 'pinned'
 }
 
 /**

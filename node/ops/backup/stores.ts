@@ -10,13 +10,13 @@ import {
   MAX_BLOCK_BYTES,
   pipelined,
 } from '../../files/content/index.ts'
-import { loadRows, openDatabase, type Database } from '../../base/storage/database.ts'
+import { loadRows, openDatabase, VERSION_WITH_PARTS, type Database } from '../../base/storage/database.ts'
 import { ArchiveReader } from './archive.ts'
 import { damaged, freeFrame, RECORDED, type ReadFrame, type Row, type Section } from './frames.ts'
 import type { Identity } from './identity.ts'
 
 /** A failed write is thrown as well, so nobody needs to be told. */
-const OPTIONS = { onFatal: () => undefined }
+const OPTIONS = { onFatal: () => undefined, newestVersion: VERSION_WITH_PARTS }
 const DAMAGE = new Set(['E_STORAGE_CORRUPT', 'E_MESH_STORE_DAMAGED', 'E_MESH_STORE_FOREIGN'])
 /** The blocks of several frames are written at once, so that they share their syncs. */
 const AHEAD = {

@@ -93,7 +93,7 @@ describe('a node that must not start', () => {
   it('data of a newer release: 4, never downgraded', async () => {
     const path = await made('newer')
     const database = await openDatabase(join(path, 'db'), { onFatal: () => undefined })
-    await database.sublevel('kairos-meta').put('version', Buffer.from('2'))
+    await database.sublevel('kairos-meta').put('version', Buffer.from('3'))
     await database.close()
     expect(refusal(await start('newer'))).to.deep.equal([4, 'E_DATA_VERSION'])
   })

@@ -18,7 +18,17 @@ export const BACKGROUND_PIN_REST_MS = 40
 const MAX_DAG_DEPTH = 1_048_576
 /** Links that one pin follows, repeated ones too, so its blocks and its rows on disk are fewer than this. */
 const MAX_DAG_LINKS = 16_777_216
-export const PIN_LIMITS = { depth: MAX_DAG_DEPTH, links: MAX_DAG_LINKS }
+/** A pin of fewer blocks keeps a row for each, which costs less than making parts of them. */
+const MIN_SHARED_BLOCKS = 64
+export const PIN_LIMITS = { depth: MAX_DAG_DEPTH, links: MAX_DAG_LINKS, sharedBlocks: MIN_SHARED_BLOCKS }
+/** A pin of more blocks keeps its rows too, because listing the blocks of parts takes about 100 bytes of memory for each. */
+export const MAX_SHARED_BLOCKS = 2_097_152
+/** A block borrows its leaves if so many of them are counted already. */
+export const MIN_BORROWED_LEAVES = 16
+/** The links that one step moves into parts, or releases. */
+export const MAX_STEP_LINKS = 4096
+/** The end of a pin waits for pins that have begun within this time, because they may be about to borrow its parts. */
+export const SUCCESSOR_WAIT_MS = 5000
 /** Links of one block. A block of 2 MiB has room for 52 000 links with a sha2-256 digest. */
 export const MAX_BLOCK_LINKS = 65_536
 /** Bytes of a digest: twice that of the longest hash in use. A digest is a part of the index's keys. */

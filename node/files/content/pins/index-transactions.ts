@@ -102,7 +102,7 @@ async function holdOne(tx: Transaction, root: Uint8Array, block: HeldBlock, reco
 export async function end(
   tx: Transaction,
   root: Uint8Array,
-  change: Pick<PinRecord, 'state' | 'since' | 'error' | 'wasWhole'>,
+  change: Partial<PinRecord>,
 ): Promise<PinRecord | undefined> {
   const before = await readPin(tx, root)
   if (before === undefined) return undefined
@@ -111,34 +111,43 @@ export async function end(
   return record
 }
 
+/** Notes, before a pin's first `s` row or in the same step, that it has such rows. */
+export async function markShared(tx: Transaction, root: Uint8Array): Promise<void> {
+  await end(tx, root, { isShared: true })
+}
+
 /**
- * A block that a pin counts is gone: it is wanted again, with its links, and the pin is what `change` says.
+ * A block that a pin reaches is gone: it is wanted again, with its links, and the pin is what `change` says.
  *
  * @returns false if the pin knew that, or if the pin or its row of the block is gone meanwhile
  */
 export async function lose(
   tx: Transaction,
   root: Uint8Array,
-  { multihash }: CID,
+  cid: CID,
   change: Pick<PinRecord, 'state' | 'since' | 'error'>,
 ): Promise<boolean> {
-  const member = await tx.get(rows.memberKey(root, multihash.bytes))
-  const mark = (await readPin(tx, root))?.state === 'pinned' && { wasWhole: true as const }
-  if (member === undefined || (!mark && member.length === 0)) return false
-  if ((await end(tx, root, { ...change, ...mark })) === undefined) return false
-  const codecs = rows.decodeVarints(member)
+  const [memberKey, record] = [rows.memberKey(root, cid.multihash.bytes), await readPin(tx, root)]
+  const member = await tx.get(memberKey)
+  if (record === undefined || (member === undefined && !record.isShared)) return false
+  const mark = record.state === 'pinned' && { wasWhole: true as const }
+  const isKnown = member === undefined ? (await tx.get(rows.wantedKey(root, cid))) !== undefined : member.length === 0
+  if (!mark && isKnown) return false
+  await end(tx, root, { ...change, ...mark })
   // Its depth is not known any more, and was within the limits.
-  for (const codec of codecs) tx.put(rows.wantedKey(root, rows.cidOf(multihash.bytes, codec)), rows.encodeVarints([0]))
-  tx.put(rows.memberKey(root, multihash.bytes), rows.encodeVarints([]))
+  for (const codec of member === undefined ? [cid.code] : rows.decodeVarints(member))
+    tx.put(rows.wantedKey(root, rows.cidOf(cid.multihash.bytes, codec)), rows.encodeVarints([0]))
+  if (member !== undefined) tx.put(memberKey, rows.encodeVarints([]))
   return true
 }
 
-/** Ends the pin. `release` then removes its rows, even after a crash. */
-export async function leave(tx: Transaction, root: Uint8Array): Promise<void> {
+/** Ends the pin. `release` then removes its rows, even after a crash. @returns what the pin was */
+export async function leave(tx: Transaction, root: Uint8Array): Promise<PinRecord | undefined> {
   const before = await readPin(tx, root)
-  if (before === undefined) return
+  if (before === undefined) return undefined
   tx.put(rows.leavingKey(root), new Uint8Array())
   await writePin(tx, root, before, undefined)
+  return before
 }
 
 /** Removes these blocks' existing rows from a root. The blocks themselves are left to gc. */
@@ -148,7 +157,7 @@ export async function release(tx: Transaction, root: Uint8Array, multihashes: re
   for (const multihash of multihashes) {
     tx.del(rows.memberKey(root, multihash))
     const bytes = await uncount(tx, multihash)
-    if (record !== undefined) {
+    if (record !== undefined && !record.isShared) {
       record.blocks--
       record.bytes -= bytes
     }
@@ -159,7 +168,13 @@ export async function release(tx: Transaction, root: Uint8Array, multihashes: re
 /** The only row that is left says that the root is held and that its links were not taken. */
 export async function keepBare(tx: Transaction, root: CID): Promise<void> {
   const memberKey = rows.memberKey(root.bytes, root.multihash.bytes)
-  if ((await tx.get(memberKey)) !== undefined) tx.put(memberKey, new Uint8Array())
+  const isHeld = (await tx.get(memberKey)) !== undefined
+  if (isHeld) tx.put(memberKey, new Uint8Array())
+  const before = await readPin(tx, root.bytes)
+  if (!before?.isShared) return
+  const { isShared: _, ...record } = before
+  const bytes = isHeld ? rows.decodeCount((await tx.get(rows.countKey(root.multihash.bytes)))!).bytes : 0
+  await writePin(tx, root.bytes, before, { ...record, blocks: Number(isHeld), bytes })
 }
 
 async function readPin(tx: Transaction, root: Uint8Array): Promise<PinRecord | undefined> {
@@ -191,7 +206,8 @@ async function count(tx: Transaction, multihash: Uint8Array, bytes: number): Pro
   return pins === 0
 }
 
-async function uncount(tx: Transaction, multihash: Uint8Array): Promise<number> {
+/** @returns the size of the block */
+export async function uncount(tx: Transaction, multihash: Uint8Array): Promise<number> {
   const key = rows.countKey(multihash)
   const { pins, bytes } = rows.decodeCount((await tx.get(key)) ?? new Uint8Array())
   if (pins > 1) {
@@ -216,7 +232,7 @@ async function changeTotals(tx: Transaction, change: (totals: HeldStat) => void)
   tx.put(rows.TOTALS_KEY, rows.encodeJson(totals))
 }
 
-function tooManyLinks(maxLinks: number): CodedError {
+export function tooManyLinks(maxLinks: number): CodedError {
   return new CodedError('E_DAG_TOO_LARGE', `the content has more than ${maxLinks} links`, {
     hint: 'pin its parts separately',
   })

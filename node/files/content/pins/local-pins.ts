@@ -13,6 +13,9 @@ import { Ledger, type Transaction } from './ledger.ts'
 import { checkRoot, isLeaf } from './links.ts'
 import { LostBlockScan } from './lost-block-scan.ts'
 import { beginAfter, keysOf, pagesOfKeys } from './pages.ts'
+import { dropMembers, dropReferences } from './fold.ts'
+import { blocksAfter, blocksOfPin, cidOfBlock, recordOf } from './reach.ts'
+import { Sharing } from './sharing.ts'
 import { describeLoss, findLacking, recheckPin, type RecheckInit } from './recheck.ts'
 import * as rows from './records.ts'
 import type { PinRecord } from './records.ts'
@@ -23,7 +26,7 @@ import { GcWhenFull } from './gc-when-full.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import type { HeldStat, Lease, LocalPin, LocalPins, PinStore, PinWalkOptions, VerifyOptions } from './types.ts'
 import { pagesOf, verifyBlocks } from './verify.ts'
-import { holdBlock, NOTHING_YET, walk, type WalkInit, type WalkLimits } from './walk.ts'
+import { holdBlock, NOTHING_YET, type WalkInit, type WalkLimits } from './walk.ts'
 
 export interface LocalPinsInit {
   /** The sublevel that only this index uses. */
@@ -34,6 +37,8 @@ export interface LocalPinsInit {
   /** A pin has lost a block. */
   onBroken?: (root: CID) => void
   now?: () => number
+  /** Is asked before parts are written, which releases before 0.10.0 cannot read. Without it they are allowed. */
+  mayShare?: (() => Promise<boolean>) | undefined
   limits?: Partial<WalkLimits>
 }
 
@@ -42,8 +47,8 @@ export function createLocalPins(init: LocalPinsInit): LocalPins {
 }
 
 /**
- * What this node holds: a root record, a row for each block of each pin, and for each block the number
- * of pins that hold it (`records.ts`). So a shared block costs each pin one row, unpin reads
+ * What this node holds (`records.ts`). A pin counts each block in a row of its own as it arrives, and borrows what other
+ * pins hold whole. A large pin then folds its rows into parts, for the next version to borrow (`parts.ts`). Unpin reads
  * no block, and gc needs only the counts.
  */
 class PinIndex implements LocalPins {
@@ -61,6 +66,11 @@ class PinIndex implements LocalPins {
   readonly #sweeps: GcWhenFull
   readonly #lost: LostBlockScan
   readonly #parts: RecheckInit
+  readonly #sharing: Sharing
+  readonly #mayShare: () => Promise<boolean>
+  /** False from a loss, or from the start, until a moment at which every pin is whole. Parts are trusted only while it is true. */
+  #isSound = false
+  #dropping = 0
   /** The large pins that were compared ahead of the rest of the store, so that no question repeats that work. */
   readonly #confirmed = new Set<string>()
   #losses = 0
@@ -88,6 +98,8 @@ class PinIndex implements LocalPins {
       gc: () => this.gc(this.#closing, { isThorough: false }),
     })
     this.#parts = { sublevel: init.sublevel, ledger: this.#ledger, store, now }
+    this.#sharing = new Sharing(this.#parts)
+    this.#mayShare = init.mayShare ?? (async () => true)
     this.#lost = new LostBlockScan({
       ...this.#parts,
       turns: this.#turns,
@@ -103,11 +115,12 @@ class PinIndex implements LocalPins {
     const closing = new AbortController()
     this.#closing = closing.signal
     this.#confirmed.clear()
+    this.#isSound = false
     this.#close = (reason) => closing.abort(reason)
     for await (const key of this.#sublevel.keys(rows.allLeaving())) {
       const root = rows.keyEnd(key).slice()
       // A failure is the database's, which stops the node; the next start goes on.
-      void this.#turns.run(keyOf(root), undefined, () => this.#dropRows(root)).catch(() => {})
+      void this.#turns.run(keyOf(root), undefined, () => this.#dropRows(root, true)).catch(() => {})
     }
   }
 
@@ -128,8 +141,9 @@ class PinIndex implements LocalPins {
     this.#checkOpen()
     const reason = new CodedError('E_ABORTED', `${cid} was unpinned`)
     await this.#turns.takeOver(keyOf(cid.bytes), reason, async () => {
-      await this.#ledger.run((tx) => steps.leave(tx, cid.bytes))
-      await this.#dropRows(cid.bytes)
+      this.#dropping++
+      const left = await this.#ledger.run((tx) => steps.leave(tx, cid.bytes)).finally(() => this.#dropping--)
+      await this.#dropRows(cid.bytes, left?.isShared === true)
       this.#settled(cid, false)
       this.#onUnpinned(cid)
     })
@@ -164,8 +178,8 @@ class PinIndex implements LocalPins {
   }
 
   async #recorded(cid: CID): Promise<LocalPin | undefined> {
-    const bytes = await this.#sublevel.get(rows.pinKey(cid.bytes))
-    return bytes === undefined ? undefined : rows.localPin(cid.bytes, rows.decodePin(bytes))
+    const record = await recordOf(this.#sublevel, cid.bytes)
+    return record && rows.localPin(cid.bytes, record)
   }
 
   async list({ after, limit }: { after?: string; limit: number }): Promise<LocalPin[]> {
@@ -179,15 +193,15 @@ class PinIndex implements LocalPins {
   }
 
   async blocksOf(cid: CID, { after, limit }: { after?: Uint8Array; limit: number }): Promise<CID[]> {
-    const all = rows.membersOf(cid.bytes)
-    const range = after === undefined ? all : beginAfter(all, rows.memberKey(cid.bytes, after))
-    const blocks: CID[] = []
-    for await (const [key, codecs] of this.#sublevel.entries({ ...range, limit })) {
-      const multihash = rows.keyEnd(key, cid.bytes)
-      // In mode direct no codec is noted: the one block is the root.
-      blocks.push(rows.cidOf(multihash.slice(), rows.decodeVarints(codecs)[0] ?? cid.code))
-    }
-    return blocks
+    return (await blocksAfter(this.#sublevel, cid, after, limit)).map(cidOfBlock)
+  }
+
+  async *allBlocksOf(cid: CID, signal?: AbortSignal): AsyncGenerator<CID[]> {
+    for await (const page of blocksOfPin(this.#sublevel, cid, signal)) yield page.map(cidOfBlock)
+  }
+
+  measure(roots: readonly CID[], signal: AbortSignal): Promise<{ bytes: number; ownBytes: number }> {
+    return this.#sharing.measure(roots, signal)
   }
 
   storedBelow(root: CID, signal: AbortSignal): AsyncIterable<CID> {
@@ -211,6 +225,7 @@ class PinIndex implements LocalPins {
   }
 
   damaged(cid: CID): void {
+    this.#isSound = false
     this.#lost.add(cid, this.#closing)
     this.#onDamaged(cid)
   }
@@ -220,7 +235,7 @@ class PinIndex implements LocalPins {
   }
 
   async findUnlisted({ after, last }: Parameters<LocalPins['findUnlisted']>[0]): Promise<void> {
-    const upTo = { ...rows.allCounts(), ...(last && { lt: rows.beyond(Uint8Array.from(rows.countKey(last))) }) }
+    const upTo = { ...rows.allCounts(), ...(last && { lt: rows.beyond(rows.countKey(last)) }) }
     const range = after === undefined ? upTo : beginAfter(upTo, rows.countKey(after))
     for await (const keys of pagesOfKeys(this.#sublevel, range, this.#closing))
       for (const cid of keys.map((key) => rows.cidOf(rows.keyEnd(key))))
@@ -240,6 +255,7 @@ class PinIndex implements LocalPins {
   }
 
   async recheck(): Promise<number> {
+    this.#isSound = false
     this.#lost.add(undefined, this.#closing)
     await this.#lost.settled()
     if (this.isTracing) throw stopping()
@@ -320,7 +336,7 @@ class PinIndex implements LocalPins {
   async *verify(cid: CID | undefined, options: VerifyOptions): AsyncGenerator<VerifyRow> {
     this.#checkOpen()
     if (cid !== undefined && (await this.#recorded(cid)) === undefined) throw unknown(cid)
-    const pages = cid === undefined ? this.#allBlocks() : pagesOf((page) => this.blocksOf(cid, page))
+    const pages = cid === undefined ? this.#allBlocks() : this.allBlocksOf(cid, options.signal)
     const isPinned = (block: CID): Promise<boolean> => this.isPinned(block)
     const onMissing = (block: CID): void => this.damaged(block)
     yield* verifyBlocks(pages, { store: this.#store, leases: this.#leases, isPinned, onMissing }, options)
@@ -334,8 +350,15 @@ class PinIndex implements LocalPins {
     const isDirect = options.mode === 'direct'
     const isInDoubt = this.#isInDoubt(cid)
     const known = await this.#recorded(cid)
-    if (isInDoubt && known?.state === 'pinned' && (await recheckPin(this.#parts, cid.bytes, undefined, options.signal)))
+    if (!this.#isSound) await this.#noteIfSound()
+    if (
+      isInDoubt &&
+      known?.state === 'pinned' &&
+      (await recheckPin(this.#parts, cid.bytes, undefined, options.signal))
+    ) {
+      this.#isSound = false
       this.#onBroken(cid)
+    }
     if (!isDirect && known?.mode === 'direct') await this.#dropBelow(cid)
     const begin = (tx: Transaction): Promise<PinRecord> => steps.begin(tx, cid, options.mode, this.#now())
     const isNew = known === undefined && !isDirect
@@ -361,6 +384,14 @@ class PinIndex implements LocalPins {
     }
   }
 
+  async #noteIfSound(): Promise<void> {
+    const isCalm = (): boolean => !this.isChecking && this.#dropping === 0
+    if (!isCalm()) return
+    const losses = this.#losses
+    const { pinning, failed } = (await this.stat()).pins
+    this.#isSound = pinning + failed === 0 && isCalm() && losses === this.#losses
+  }
+
   async #hold(cid: CID, begun: PinRecord | undefined, options: PinWalkOptions): Promise<PinRecord> {
     const init = this.#walkInit(options)
     let record: PinRecord | undefined
@@ -372,11 +403,12 @@ class PinIndex implements LocalPins {
       init.report(NOTHING_YET, cid)
       record = (await holdBlock(cid, { cid, depth: 0 }, init)).record
     } else {
-      record = await walk(cid, begun, init)
+      record = await this.#sharing.hold(cid, begun, init, () => !this.#isSound || this.isChecking)
     }
     if (record?.state !== 'pinned') {
+      const sizes = record && { blocks: record.blocks, bytes: record.bytes }
       const end = (tx: Transaction): Promise<PinRecord | undefined> =>
-        steps.end(tx, cid.bytes, { state: 'pinned', since: this.#now() })
+        steps.end(tx, cid.bytes, { ...sizes, state: 'pinned', since: this.#now() })
       record = (await this.#ledger.run(end, steps.readsOf(cid.bytes)))!
     }
     init.report(record, undefined)
@@ -402,30 +434,32 @@ class PinIndex implements LocalPins {
       signal,
       isBackground,
       now: this.#now,
+      mayShare: this.#mayShare,
+      linkless: new Set(),
       report,
     }
   }
 
   /** Ends an unpin: all rows of the root, then the note that they are to go. */
-  async #dropRows(root: Uint8Array): Promise<void> {
+  async #dropRows(root: Uint8Array, isShared: boolean): Promise<void> {
+    const init = { ...this.#parts, store: this.#store, signal: this.#closing }
+    this.#dropping++
+    if (isShared) await this.#sharing.awaitSuccessors(this.#closing)
     await this.#dropWanted(root)
-    await this.#dropMembers(root, () => true)
+    await dropMembers(root, init)
+    await dropReferences(root, init)
     await this.#ledger.run(async (tx) => tx.del(rows.leavingKey(root)))
+    // After a failure, the parts that are left may lack blocks of which no pin knows.
+    this.#dropping--
   }
 
   /** Makes a pin of mode direct what it is: its root alone, with no link taken. */
   async #dropBelow(cid: CID): Promise<void> {
-    const own = keyOf(cid.multihash.bytes)
+    const init = { ...this.#parts, store: this.#store, signal: this.#closing }
     await this.#dropWanted(cid.bytes)
-    await this.#dropMembers(cid.bytes, (multihash) => keyOf(multihash) !== own)
+    await dropMembers(cid.bytes, init, cid.multihash.bytes)
+    await dropReferences(cid.bytes, init)
     await this.#ledger.run((tx) => steps.keepBare(tx, cid))
-  }
-
-  async #dropMembers(root: Uint8Array, goes: (multihash: Uint8Array) => boolean): Promise<void> {
-    for await (const keys of pagesOfKeys(this.#sublevel, rows.membersOf(root), this.#closing)) {
-      const going = keys.map((key) => rows.keyEnd(key, root)).filter(goes)
-      await this.#ledger.run((tx) => steps.release(tx, root, going), steps.releaseReads(root, going))
-    }
   }
 
   async #dropWanted(root: Uint8Array): Promise<void> {
@@ -453,10 +487,8 @@ class PinIndex implements LocalPins {
     return this.#sublevel.has(rows.countKey(cid.multihash.bytes))
   }
 
-  async isPinnedBeside({ multihash: { bytes } }: CID, root: CID): Promise<boolean> {
-    const isOwn = await this.#sublevel.has(rows.memberKey(root.toV1().bytes, bytes))
-    const count = await this.#sublevel.get(rows.countKey(bytes))
-    return count !== undefined && rows.decodeCount(count).pins > Number(isOwn)
+  pinnedBeside(root: CID): (cid: CID) => Promise<boolean> {
+    return this.#sharing.pinnedBeside(root.toV1())
   }
 
   async pinnedBytes({ multihash }: Pick<CID, 'multihash'>): Promise<number | undefined> {

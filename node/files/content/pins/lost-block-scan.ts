@@ -4,6 +4,7 @@ import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { pagesOfKeys } from './pages.ts'
+import { recordOf } from './reach.ts'
 import { recheckPin, type RecheckInit } from './recheck.ts'
 import * as rows from './records.ts'
 
@@ -86,7 +87,7 @@ export class LostBlockScan {
     signal.throwIfAborted()
   }
 
-  /** Goes through the pins until it has found as many as the count of each block says. */
+  /** Goes through the pins until it has found as many as the count of each block says, or through all if a part holds it. */
   async #seek(blocks: readonly CID[], signal: AbortSignal): Promise<void> {
     const { sublevel } = this.#init
     const sought = new Map<CID, number>()
@@ -103,6 +104,8 @@ export class LostBlockScan {
           if (left > 1) sought.set(cid, left - 1)
           else sought.delete(cid)
         }
+        // This comes second, because a fold moves a block from the pin's rows into a part.
+        if (sought.size > 0 && (await recordOf(sublevel, root))?.isShared) await this.#check(root, [...sought.keys()])
         // A pass over all blocks is due, and makes this one needless.
         if (sought.size === 0 || this.#sought === undefined) return
       }

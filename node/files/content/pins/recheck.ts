@@ -1,9 +1,9 @@
-import type { CID } from 'multiformats/cid'
+import { CID } from 'multiformats/cid'
+import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import * as steps from './index-transactions.ts'
 import type { Ledger } from './ledger.ts'
-import { pagesOfKeys } from './pages.ts'
-import * as rows from './records.ts'
+import { blocksOfPin, cidOfBlock, recordOf } from './reach.ts'
 import type { PinStore } from './types.ts'
 
 export interface RecheckInit {
@@ -20,13 +20,24 @@ export async function* findLacking(
   among: CID[] | undefined,
   signal: AbortSignal,
 ): AsyncGenerator<CID[]> {
-  const toCid = (key: Uint8Array): CID => rows.cidOf(rows.keyEnd(key, root).slice())
-  for await (const page of among ? [undefined] : pagesOfKeys(sublevel, rows.membersOf(root), signal)) {
+  for await (const page of candidatesOf(sublevel, root, among, signal)) {
     const lacking: CID[] = []
-    for (const cid of among ?? page!.map(toCid))
-      if (!(await (store.isComparing ? store.confirm!(cid) : store.has(cid)))) lacking.push(cid)
+    for (const cid of page) if (!(await (store.isComparing ? store.confirm!(cid) : store.has(cid)))) lacking.push(cid)
     if (lacking.length > 0) yield lacking
   }
+}
+
+/** Only a walk through its parts tells which of some blocks a pin reaches. For its own rows, `lose` tells that. */
+async function* candidatesOf(
+  sublevel: Sublevel,
+  root: Uint8Array,
+  among: CID[] | undefined,
+  signal: AbortSignal,
+): AsyncGenerator<CID[]> {
+  if (among !== undefined && (await recordOf(sublevel, root))?.isShared !== true) return yield among
+  const sought = among && new Set(among.map(({ multihash }) => keyOf(multihash.bytes)))
+  for await (const page of blocksOfPin(sublevel, CID.decode(root), signal))
+    yield page.filter(({ hash }) => sought?.has(hash) ?? true).map(cidOfBlock)
 }
 
 export function describeLoss(cid: CID): { code: string; message: string } {
@@ -37,6 +48,7 @@ export function describeLoss(cid: CID): { code: string; message: string } {
  * Compares a pin with the store. If it lacks a block, it becomes `failed`, and fetches what it lacks when it is pinned
  * again. The caller must hold the pin's turn.
  *
+ * @param state - `pinning` if the caller is about to fetch what is lacking
  * @returns whether the pin lacks a block of which it did not know
  */
 export async function recheckPin(
@@ -44,10 +56,11 @@ export async function recheckPin(
   root: Uint8Array,
   among: CID[] | undefined,
   signal: AbortSignal,
+  state: 'failed' | 'pinning' = 'failed',
 ): Promise<boolean> {
   let hasLost = false
   for await (const lacking of findLacking(init, root, among, signal)) {
-    const change = { state: 'failed' as const, since: init.now(), error: describeLoss(lacking[0]!) }
+    const change = { state, since: init.now(), ...(state === 'failed' && { error: describeLoss(lacking[0]!) }) }
     await init.ledger.run(async (tx) => {
       for (const cid of lacking) if (await steps.lose(tx, root, cid, change)) hasLost = true
     })

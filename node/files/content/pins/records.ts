@@ -16,7 +16,11 @@ import type { HeldStat, LocalPin } from './types.ts'
  * | `p` root             | PinRecord, JSON                                                    |
  * | `m` root multihash   | codecs by which its links were taken, varints; empty in mode direct |
  * | `w` root CIDv1       | depth, varint: a block that the walk wants yet                     |
- * | `c` multihash        | pins that hold the block, and its bytes                            |
+ * | `c` multihash        | pins and parts that hold the block, and its bytes                  |
+ * | `l` CIDv1            | the links of a part (`parts.ts`), as references                    |
+ * | `r` CIDv1            | pins and parts that refer to the part, and the bytes of its block  |
+ * | `s` root `l` CIDv1   | the links of this block that the pin has borrowed, as references   |
+ * | `s` root `p` CIDv1   | the pin's reference to this part                                   |
  * | `u` root             | nothing: what is left of the rows of this root goes                |
  * | `t`                  | HeldStat, JSON                                                     |
  */
@@ -24,6 +28,17 @@ export interface PinRecord extends Omit<LocalPin, 'cid'> {
   /** Followed so far, repeated ones too. */
   links: number
   totalBytes: number | null
+  /** Set if the pin may have `s` rows. Its `blocks` and `bytes` are then exact only once it has been whole. */
+  isShared?: true
+}
+
+/** A counted reference to a block, or to a part. */
+export interface Reference {
+  /** The multihash, as `keyOf` spells it. */
+  hash: string
+  codec: number
+  bytes: number
+  isPart: boolean
 }
 
 export interface Count {
@@ -38,6 +53,12 @@ export const wantedKey = (root: Uint8Array, cid: CID): Uint8Array => key('w', ro
 export const countKey = (multihash: Uint8Array): Uint8Array => key('c', multihash)
 export const leavingKey = (root: Uint8Array): Uint8Array => key('u', root)
 
+export const partKey = (cid: Uint8Array): Uint8Array => key('l', cid)
+export const partCountKey = (cid: Uint8Array): Uint8Array => key('r', cid)
+export const referencesKey = (root: Uint8Array, kind: 'links' | 'part', cid: Uint8Array): Uint8Array =>
+  key('s', root, key(kind, cid))
+
+export const referencesOf = (root: Uint8Array): Range => rowsUnder(key('s', root))
 export const allPins = (): Range => rowsUnder(key('p'))
 export const allCounts = (): Range => rowsUnder(key('c'))
 export const allLeaving = (): Range => rowsUnder(key('u'))
@@ -88,6 +109,40 @@ export function decodeVarints(bytes: Uint8Array): number[] {
   return numbers
 }
 
+export const multihashOf = ({ hash }: Pick<Reference, 'hash'>): Uint8Array => Buffer.from(hash, 'latin1')
+export const cidBytesOf = (reference: Reference): Uint8Array =>
+  Buffer.concat([Uint8Array.of(1), varint(reference.codec), multihashOf(reference)])
+
+/** Each reference is the size of its block, twice its codec plus one for a part, the length of its multihash, and that. */
+export function encodeReferences(references: readonly Reference[]): Uint8Array {
+  const row = Buffer.allocUnsafe(references.reduce((sum, { hash }) => sum + 24 + hash.length, 0))
+  let at = 0
+  for (const { hash, codec, bytes, isPart } of references) {
+    for (const number of [bytes, codec * 2 + Number(isPart), hash.length]) {
+      varint(number, row, at)
+      at += encodingLength(number)
+    }
+    at += row.write(hash, at, 'latin1')
+  }
+  return row.subarray(0, at)
+}
+
+/** Appends the references of a row to a list. A row that does not exist has none. */
+export function decodeReferences(value: Uint8Array = new Uint8Array(), list: Reference[] = []): Reference[] {
+  const row = Buffer.from(value.buffer, value.byteOffset, value.byteLength)
+  let at = 0
+  const next = (): number => {
+    const number = readVarint(row, at)
+    at += encodingLength(number)
+    return number
+  }
+  while (at < row.length) {
+    const [bytes, kind, length] = [next(), next(), next()]
+    list.push({ hash: row.toString('latin1', at, (at += length)), codec: kind >> 1, bytes, isPart: kind % 2 === 1 })
+  }
+  return list
+}
+
 /** Blocks are the same in both versions; rows know them by version 1. */
 export const asV1 = (cid: CID): CID => cid.toV1()
 
@@ -98,7 +153,7 @@ export function cidOf(multihash: Uint8Array, codec: number = raw.code): CID {
 
 /** The first key that does not begin with `prefix`. */
 export function beyond(prefix: Uint8Array): Uint8Array {
-  const end = prefix.slice(0, prefix.findLastIndex((byte) => byte !== 0xff) + 1)
+  const end = Uint8Array.from(prefix.subarray(0, prefix.findLastIndex((byte) => byte !== 0xff) + 1))
   end[end.length - 1]!++
   return end
 }

@@ -121,17 +121,21 @@ export interface LocalPins {
   /** In the order of the CIDs' bytes. */
   list(page: { after?: string; limit: number }): Promise<LocalPin[]>
   /**
-   * Each block once, by multihash, so that a random `after` gives a random place.
+   * Each block once, by multihash, so that a random `after` gives a random place. Each page may cost a pass over the pin.
    *
    * @param page.after - multihash of the last one, or any bytes
    */
   blocksOf(cid: CID, page: { after?: Uint8Array; limit: number }): Promise<CID[]>
+  /** Yields each block of a pin once, in pages and in no order. */
+  allBlocksOf(cid: CID, signal?: AbortSignal): AsyncIterable<CID[]>
+  /** Returns the bytes of the distinct blocks of some pins, and of those among them that no other pin holds. */
+  measure(roots: readonly CID[], signal: AbortSignal): Promise<{ bytes: number; ownBytes: number }>
   /** Yields the blocks of a DAG that are in the store and can be reached from its root. Nothing is fetched. */
   storedBelow(root: CID, signal: AbortSignal): AsyncIterable<CID>
   /** Whether a pin holds the block. */
   isPinned(cid: CID): Promise<boolean>
-  /** Whether a pin other than that of `root` holds the block. */
-  isPinnedBeside(cid: CID, root: CID): Promise<boolean>
+  /** Returns a test of whether a pin other than that of `root` holds a block. It is meant for one pass over a DAG. */
+  pinnedBeside(root: CID): (cid: CID) => Promise<boolean>
   /** The size of a block that a pin holds, or undefined for any other block. It works before `open`. */
   pinnedBytes(cid: Pick<CID, 'multihash'>): Promise<number | undefined>
   /** Whether a pin or a lease holds the block. */

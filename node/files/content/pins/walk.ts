@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { LinkedAbort } from '../../../../protocols/shared/linked-abort.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
@@ -9,7 +10,9 @@ import { MAX_BLOCK_BYTES } from '../constants.ts'
 import {
   BACKGROUND_PIN_CONCURRENCY,
   BACKGROUND_PIN_REST_MS,
+  MAX_LEASED_BLOCKS,
   MAX_PIN_CONCURRENCY,
+  MIN_BORROWED_LEAVES,
   MIN_PIN_CONCURRENCY,
   PIN_AHEAD_BYTES,
   RUNS_AT_ONCE,
@@ -24,11 +27,14 @@ import { checkWalkable, isLeaf, linksOf, statedBytes } from './links.ts'
 import { asV1, countKey, decodeCount, decodeVarints, memberKey, wantedKey, type PinRecord } from './records.ts'
 import type { Place, MemoryBudget } from './memory-budget.ts'
 import { hold, holdReads } from './index-transactions.ts'
+import { borrow, borrowableKey } from './parts.ts'
 import type { PinStore } from './types.ts'
 
 export interface WalkLimits {
   depth: number
   links: number
+  /** The fewest blocks for which parts are made. */
+  sharedBlocks: number
 }
 
 export interface WalkInit {
@@ -41,6 +47,10 @@ export interface WalkInit {
   signal: AbortSignal
   isBackground?: boolean | undefined
   now: () => number
+  /** Whether parts may be written. */
+  mayShare: () => Promise<boolean>
+  /** The walk adds the blocks that have no links although their codec allows some, so that a fold need not read them. */
+  linkless: Set<string>
   /** The budget that all walks share. */
   room: MemoryBudget
   /** How large the next block is likely to be; as large as any can be when absent. */
@@ -146,13 +156,28 @@ async function writeBlock(
   const block = {
     cid,
     bytes: bytes.byteLength,
-    ...(isDirect ? {} : { links: { cids, depth: depth + 1 } }),
     ...(isRoot ? { totalBytes: isDirect ? bytes.byteLength : statedBytes(cid, bytes) } : {}),
     ...(isRoot && !isDirect && cids.length === 0 ? { pinnedAt: init.now() } : {}),
   }
-  const step = (tx: Transaction): Promise<PinRecord> => hold(tx, root.bytes, [block], init.limits.links)
-  const record = await init.ledger.run(step, holdReads(root.bytes, [block]))
-  return { record, cids, bytes: bytes.byteLength }
+  if (cids.length === 0 && !isLeaf(cid) && init.linkless.size < MAX_LEASED_BLOCKS) init.linkless.add(keyOf(cid.bytes))
+  const common = await findCommon(cids, init)
+  const step = async (tx: Transaction): Promise<HeldLinks> => {
+    const borrowed = await borrow(tx, root.bytes, cid, common)
+    const links = { cids: cids.filter((link) => !borrowed.has(link)), depth: depth + 1 }
+    const record = await hold(tx, root.bytes, [isDirect ? block : { ...block, links }], init.limits.links)
+    return { record, cids: links.cids, bytes: bytes.byteLength }
+  }
+  return init.ledger.run(step, [...holdReads(root.bytes, [block]), ...common.map(borrowableKey)])
+}
+
+/** Returns the links that are held already with all below them, if borrowing them saves rows. */
+async function findCommon(links: readonly CID[], { sublevel, limits, mayShare }: WalkInit): Promise<CID[]> {
+  const common: CID[] = []
+  const hasManyLeaves = links.filter(isLeaf).length >= Math.min(limits.sharedBlocks, MIN_BORROWED_LEAVES)
+  for (const link of links)
+    if ((hasManyLeaves || !isLeaf(link)) && (await sublevel.has(borrowableKey(link)))) common.push(link)
+  const isWorthIt = common.length >= Math.min(limits.sharedBlocks, MIN_BORROWED_LEAVES) || !common.every(isLeaf)
+  return isWorthIt && (await mayShare()) ? common : []
 }
 
 /**

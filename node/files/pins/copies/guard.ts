@@ -14,7 +14,7 @@ const TIMEOUT_MS = 1000
 const RESULT_MS = 600_000
 
 export interface CopyGuardInit {
-  local: Pick<LocalPins, 'get' | 'blocksOf' | 'storedBelow'>
+  local: Pick<LocalPins, 'get' | 'allBlocksOf' | 'storedBelow'>
   hashAt(peerId: string, blocks: readonly CID[], signal: AbortSignal): Promise<CopiesAnswer>
   log: Pick<Log, 'warn'>
 }
@@ -158,11 +158,6 @@ export class CopyGuard {
     const { local } = this.#init
     const held = await local.get(root)
     if (held?.mode !== 'recursive' || !isWorthKeeping(held)) return yield* local.storedBelow(root, signal)
-    for (let after: Uint8Array | undefined; ;) {
-      const page = await local.blocksOf(root, { limit: 1024, ...(after && { after }) })
-      if (page.length === 0) return
-      yield* page
-      after = page.at(-1)!.multihash.bytes
-    }
+    for await (const page of local.allBlocksOf(root, signal)) yield* page
   }
 }

@@ -53,9 +53,10 @@ function privacyTest(node: NodeContext, root: CID, audience: Audience) {
   const readers = others.filter(({ cell }) => includesCell(audience, cell))
   const holders = [...new Set([...readers, ...others])].slice(0, MAX_ASKED).map(({ peerId }) => memberId(peerId))
   const fromOthers = content.fetching({ holders, isRemote: true, maySearch: () => false })
+  const isPinnedBeside = content.local.pinnedBeside(root)
   return async (cid: CID, signal: AbortSignal): Promise<boolean> => {
     const isRoot = pinOf(cellState!.tree, `${cid.toV1()}`) !== undefined
-    if (!isRoot && !(await content.local.isPinnedBeside(cid, root))) return false
+    if (!isRoot && !(await isPinnedBeside(cid))) return false
     const shared = await node.load(pinSharing)
     if ((await Promise.all(audience.map((cell) => shared.isOpenTo(cell, cid)))).every(Boolean)) return false
     return fromOthers(cid, signal).then(

@@ -15,6 +15,9 @@ function createStore() {
     async batch(writes) {
       for (const { type, key, value } of writes) type === 'put' ? rows.set(hex(key), value) : rows.delete(hex(key))
     },
+    async *entries(range) {
+      for await (const key of this.keys(range)) yield [key, rows.get(hex(key))]
+    },
     async *keys({ gte, lt }) {
       for (const key of [...rows.keys()].sort()) if (key >= hex(gte) && key < hex(lt)) yield Buffer.from(key, 'hex')
     },
@@ -27,7 +30,7 @@ describe('the index of shared blocks', () => {
     stored: async (cid) => blocks.get(`${cid}`),
     has: async ({ multihash }) => blocks.has(`${CID.createV1(dagCbor.code, multihash)}`),
   }
-  const scopesOf = (cid) => Array.fromAsync(index.scopesOf(cid))
+  const scopesOf = async (cid) => (await Array.fromAsync(index.scopesOf(cid))).toSorted()
 
   async function put(value) {
     const bytes = dagCbor.encode(value)
@@ -59,6 +62,40 @@ describe('the index of shared blocks', () => {
     await catchUp()
     expect([await scopesOf(leaf), await scopesOf(c)]).to.deep.equal([['a', 'b'], ['c']])
   })
+
+  it('writes only the links of the new blocks of a version', async () => {
+    const directory = (n) => Promise.all(Array.from({ length: 20 }, (_, at) => put([n, at]))).then(put)
+    const directories = await Promise.all(Array.from({ length: 10 }, (_, n) => directory(n)))
+    const written = []
+    for (const [scope, links] of [
+      ['old', directories],
+      ['new', [...directories, await put('more')]],
+    ]) {
+      const before = store.rows.size
+      await index.add([{ scope, cid: await put(links) }])
+      await catchUp()
+      written.push(store.rows.size - before)
+    }
+    expect(written[1]).to.be.below(written[0] / 20)
+    const deep = await put([3, 7])
+    expect(await scopesOf(deep)).to.deep.equal(['new', 'old'])
+    await index.sweep((scope) => scope === 'new', signal)
+    expect([await scopesOf(deep), index.isKnownIn({ scope: 'old', cid: deep })]).to.deep.equal([['new'], false])
+    expect(index.isKnownIn({ scope: 'new', cid: await put([3, 8]) })).to.equal(true)
+  })
+
+  for (const isRawFirst of [true, false])
+    it(`opens nothing below a raw link that was read ${isRawFirst ? 'before' : 'after'} a true one`, async () => {
+      const secret = await put('secret')
+      const inner = await put({ secret })
+      const roots = [
+        { scope: 'raw', cid: await put([CID.createV1(0x55, inner.multihash)]) },
+        { scope: 'whole', cid: await put([inner]) },
+      ]
+      for (const root of isRawFirst ? roots : roots.toReversed()) await index.add([root]).then(catchUp)
+      expect([await scopesOf(inner), await scopesOf(secret)]).to.deep.equal([['raw', 'whole'], ['whole']])
+      expect(index.isKnownIn({ scope: 'raw', cid: secret })).to.equal(false)
+    })
 
   for (const restarts of [false, true])
     it(`goes on below a block that arrives later${restarts ? ', also after a restart' : ''}`, async () => {
