@@ -74,8 +74,7 @@ export class EventLog {
   /** @throws {RangeError} if no feature declares the type */
   publish<Type extends string>(type: Type, data: Type extends keyof EventData ? EventData[Type] : object): void {
     if (this.types?.includes(type) === false) throw new RangeError(`no feature declares the event type ${type}`)
-    const kept = this.#kept.get(type) ?? []
-    this.#kept.set(type, kept)
+    const kept = this.#kept.getOrInsert(type, [])
     kept.push({ cursor: ++this.#cursor, time: this.#now(), type, data: data as NodeEvent['data'] })
     if (kept.length > MAX_KEPT) this.#dropped = Math.max(this.#dropped, kept.shift()!.cursor)
     for (const wake of this.#waiting) wake()

@@ -78,8 +78,10 @@ export class Scheduler {
       this.#wakeUps.delete(time)
       for (const due of wakeUp.runs) due()
     }
-    const wakeUp = this.#wakeUps.get(time) ?? { timer: setTimeout(wake, waitMs).unref(), runs: new Set<() => void>() }
-    this.#wakeUps.set(time, wakeUp)
+    const wakeUp = this.#wakeUps.getOrInsertComputed(time, () => ({
+      timer: setTimeout(wake, waitMs).unref(),
+      runs: new Set<() => void>(),
+    }))
     wakeUp.runs.add(run)
     return () => {
       wakeUp.runs.delete(run)

@@ -9,8 +9,7 @@ const parsers = new WeakMap<z.ZodObject, ReturnType<typeof parserOf<Record<strin
 /** Returns the parameters with their defaults filled in. @throws {CodedError} E_PARAMETER */
 export function validateParams(schema: z.ZodObject, input: unknown): Record<string, unknown> {
   refuseDeepNesting(input)
-  if (!parsers.has(schema)) parsers.set(schema, parserOf(schema))
-  const parsed = parsers.get(schema)!(input)
+  const parsed = parsers.getOrInsertComputed(schema, () => parserOf(schema))(input)
   if (parsed.success) return parsed.data
   const [issue] = parsed.error.issues
   const where = issue?.path.join('.')

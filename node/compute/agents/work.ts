@@ -145,8 +145,7 @@ export class Work {
 
   #stateKey(key: string): string {
     if (this.#stateKeys.size > MAX_HASHED_KEYS) this.#stateKeys.clear()
-    if (!this.#stateKeys.has(key)) this.#stateKeys.set(key, `s/${this.#vault.hash(key)}`)
-    return this.#stateKeys.get(key)!
+    return this.#stateKeys.getOrInsertComputed(key, () => `s/${this.#vault.hash(key)}`)
   }
 
   #write(done: Outcome, stepContext: StepContext, now: number): { writes: Step['writes']; keys: number } {

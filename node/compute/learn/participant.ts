@@ -205,7 +205,7 @@ export class Participant {
   }
 
   async #refund(id: string, { refund, generation }: RunRecord): Promise<boolean> {
-    const [key, price] = [Buffer.from(refund!.key).toString('hex'), priceOf(this.plans.all.get(id)!.settings)]
+    const [key, price] = [refund!.key.toHex(), priceOf(this.plans.all.get(id)!.settings)]
     try {
       await execute(this.#cell, planRefund, { plan: id, key, price, generation })
       return true

@@ -98,8 +98,7 @@ export class Plans {
   /** Offers a plan to every full node that does not have it yet. @returns the cells of which no node has it */
   async deliver(id: string, signal: AbortSignal): Promise<string[]> {
     const plan = this.all.get(id)!
-    const delivered = this.#delivered.get(id) ?? new Set()
-    this.#delivered.set(id, delivered)
+    const delivered = this.#delivered.getOrInsert(id, new Set())
     const params = { plan: planCodec.encode(plan) }
     const offer = async (peer: PeerId): Promise<void> => {
       if (!delivered.has(`${peer}`)) await callNode(this.#node, peer, offerPlan, params, { signal })

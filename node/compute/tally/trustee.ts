@@ -62,7 +62,7 @@ export type Steps = {
 }
 
 const refused = (message: string, hint?: string) => new CodedError('E_TALLY_REFUSED', message, { hint })
-const keyOf = (id: string, signer: Uint8Array): string => `given/${id}/${Buffer.from(signer).toString('hex')}`
+const keyOf = (id: string, signer: Uint8Array): string => `given/${id}/${signer.toHex()}`
 export const nameOf = ({ trustees, name }: Draft): string => `${trustees[0]}/${name}`
 export const digestOf = (sum: Ciphertexts | null): Uint8Array => sha256(encode(sum))
 

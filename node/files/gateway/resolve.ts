@@ -58,8 +58,7 @@ const decoded = new WeakMap<Uint8Array, UnixFsNode>()
 
 function decodeOnce(cid: CID, bytes: Uint8Array): UnixFsNode {
   if (cid.code !== dagPb.code) return decodeNode(cid, bytes)
-  if (!decoded.has(bytes)) decoded.set(bytes, decodeNode(cid, bytes))
-  return decoded.get(bytes)!
+  return decoded.getOrInsertComputed(bytes, () => decodeNode(cid, bytes))
 }
 
 async function findEntry(cid: CID, bytes: Uint8Array, name: string, read: Read): Promise<CID> {

@@ -150,7 +150,7 @@ export class Host {
 
   /** Reads the state as this node has it, because a recovery must not depend on a quorum. */
   find(key: Uint8Array): KeptHead[] {
-    const hex = Buffer.from(key).toString('hex')
+    const hex = key.toHex()
     const found = heads.entries(this.#state.tree).filter(([, head]) => head.key === hex)
     // The tenants take turns, so that one of them cannot crowd out the heads of another.
     const ranked = [...Map.groupBy(found.map(keptHeadOf), ({ cell }) => cell).values()].flatMap((ofTenant) =>

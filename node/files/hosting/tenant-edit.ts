@@ -76,7 +76,7 @@ export function keptHeadOf([key, { version, list, sequence, at }]: readonly [str
 /** Says why a head may not follow the newest one. @returns undefined if it may */
 export function objectionTo(head: HostedHead, newest: Head | undefined): string | undefined {
   if (newest === undefined) return undefined
-  if (Buffer.from(head.key).toString('hex') !== newest.key) return 'it keeps this folder under another recovery key'
+  if (head.key.toHex() !== newest.key) return 'it keeps this folder under another recovery key'
   if (head.lists.length < newest.list) return 'it has a head under a newer access list'
   if (head.lists[newest.list - 1] !== newest.listHash)
     return 'the access list does not descend from the one that it has'
@@ -174,7 +174,7 @@ export class TenantEdit {
       if (begunAt(kept[index + 1]?.[0], now) < clock.cutoff(retainMs)) this.#heads.set(old, null)
     const head = { version, list: lists.length, listHash: lists.at(-1)!, sequence, at: now }
     const place = isNew ? `${this.cell}/${subject}/${String(now).padStart(16, '0')}` : lastKey!
-    this.#heads.set(place, { key: Buffer.from(key).toString('hex'), ...head })
+    this.#heads.set(place, { key: key.toHex(), ...head })
     this.#isGrowing ||= isNew
   }
 

@@ -270,8 +270,7 @@ export class Tenants {
   }
 
   #ledgerOf(cell: string): Ledger {
-    if (!this.#ledgers.has(cell)) this.#ledgers.set(cell, new Ledger(this.#node.store('host-ledger'), cell))
-    return this.#ledgers.get(cell)!
+    return this.#ledgers.getOrInsertComputed(cell, () => new Ledger(this.#node.store('host-ledger'), cell))
   }
 }
 

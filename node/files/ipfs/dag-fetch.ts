@@ -234,8 +234,7 @@ export class DagFetch {
   }
 
   #tallyOf(source: string): SourceTally {
-    if (!this.#tallies.has(source)) this.#tallies.set(source, { source, blocks: 0, bytes: 0, error: null })
-    return this.#tallies.get(source)!
+    return this.#tallies.getOrInsert(source, { source, blocks: 0, bytes: 0, error: null })
   }
 }
 

@@ -49,8 +49,7 @@ export async function serveBitswap(libp2p: Libp2p, init: BitswapInit): Promise<v
   const context = { ...init, takeTurn, unread: new UnreadBytes() }
   const responders = new WeakMap<Connection, Responder>()
   const onStream = (stream: Stream, connection: Connection): Promise<void> => {
-    if (!responders.has(connection)) responders.set(connection, new Responder(connection, context))
-    return responders.get(connection)!.read(stream)
+    return responders.getOrInsertComputed(connection, () => new Responder(connection, context)).read(stream)
   }
   await libp2p.handle(BITSWAP_PROTOCOL, onStream, { maxInboundStreams: MAX_STREAMS })
 }

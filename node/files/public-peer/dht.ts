@@ -127,8 +127,7 @@ export class DhtClient {
     try {
       const [own, addresses] = [libp2p.peerId.toMultihash().bytes, libp2p.getMultiaddrs().map(withoutPeer)]
       const records = listBlocks().map((cid) => {
-        if (!this.#records.has(cid)) this.#records.set(cid, providerMessage(cid, libp2p.peerId, addresses))
-        return this.#records.get(cid)!
+        return this.#records.getOrInsertComputed(cid, () => providerMessage(cid, libp2p.peerId, addresses))
       })
       sendFrames(stream, [...records, Uint8Array.of(...FIND_NODE, own.length, ...own)])
       if ((await answers.next()).done === true) throw new Error('the server has closed the stream without an answer')

@@ -141,8 +141,7 @@ export class Provider {
       for (const server of await servers.findClosest(block.cid.multihash.bytes, () =>
         published.index().has(block.cid),
       )) {
-        if (!shares.has(server.name)) shares.set(server.name, { server, entries: [] })
-        shares.get(server.name)!.entries.push(entry)
+        shares.getOrInsert(server.name, { server, entries: [] }).entries.push(entry)
         block.asked++
       }
     }

@@ -21,9 +21,7 @@ export function answerer(node: NodeContext, config: AttestConfig): QueryAnswer {
     const asked = question.safeParse(params).data
     if (asked === undefined) throw new CodedError('E_INVALID_INPUT', 'the query attest has wrong parameters')
     const answer = await turns.run(() => prove(node.membership.self, { tpm, tsm: config.tsm }, asked, signal), signal)
-    yield Object.fromEntries(
-      Object.entries(answer).map(([name, bytes]) => [name, Buffer.from(bytes).toString('base64')]),
-    )
+    yield Object.fromEntries(Object.entries(answer).map(([name, bytes]) => [name, bytes.toBase64()]))
   }
 }
 

@@ -52,8 +52,7 @@ export function challengeFor(
   secret: Buffer,
 ): Buffer {
   const endorsement = endorsementKey(certificate, authorities)
-  if (!SIGNER.test(Buffer.from(key).toString('hex')))
-    throw refuse('E_TPM_UNTRUSTED', 'its attestation key is not restricted to the TPM')
+  if (!SIGNER.test(key.toHex())) throw refuse('E_TPM_UNTRUSTED', 'its attestation key is not restricted to the TPM')
   const name = Buffer.concat([SHA256, hash('sha256', key.subarray(2), 'buffer')])
   const seed = randomBytes(32)
   const cipher = createCipheriv('aes-128-cfb', derive(seed, 'STORAGE', name, 128), Buffer.alloc(16))
@@ -119,7 +118,7 @@ function endorsementKey(der: Uint8Array, authorities: readonly string[]): KeyObj
 }
 
 function signerOf(key: Uint8Array): KeyObject {
-  const point = SIGNER.exec(Buffer.from(key).toString('hex'))!.slice(1)
+  const point = SIGNER.exec(key.toHex())!.slice(1)
   const [x = '', y = ''] = point.map((hex) => Buffer.from(hex, 'hex').toString('base64url'))
   return createPublicKey({ format: 'jwk', key: { kty: 'EC', crv: 'P-256', x, y } })
 }

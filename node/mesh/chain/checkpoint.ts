@@ -42,8 +42,7 @@ export interface Asking {
 export async function fetchCheckpoint(peer: PeerId, checkpoint: Checkpoint, asking: Asking): Promise<Beginning> {
   const { client, verify, signal } = asking
   const { height } = checkpoint
-  const epochs: SyncEpoch[] = []
-  for await (const epoch of client.range(peer, height, 2, signal)) epochs.push(epoch)
+  const epochs = await Array.fromAsync(client.range(peer, height, 2, signal))
   const [at, next] = epochs
   if (at === undefined || next === undefined) throw new Error('the peer has no later epoch yet')
   const bytes = await client.state(peer, height, signal)

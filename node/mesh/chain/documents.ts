@@ -201,7 +201,7 @@ export function validatorsDocument(state: MeshState, { named, isSelf, isConnecte
 }
 
 function ballotText({ motion, yes }: { motion: Uint8Array; yes?: boolean }): string {
-  return `${yes === undefined ? 'the' : yes ? 'for' : 'against'} motion ${Buffer.from(motion).toString('hex').slice(0, 12)}`
+  return `${yes === undefined ? 'the' : yes ? 'for' : 'against'} motion ${motion.toHex().slice(0, 12)}`
 }
 
 export function complexOf([re, im]: ComplexQ30): [re: number, im: number] {

@@ -76,5 +76,5 @@ function endOf({ carried }: Motion): MotionChange {
 }
 
 function byId(motions: readonly Motion[]): Map<string, Motion> {
-  return new Map(motions.map((motion) => [Buffer.from(motion.id).toString('hex'), motion]))
+  return new Map(motions.map((motion) => [motion.id.toHex(), motion]))
 }

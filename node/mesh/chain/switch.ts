@@ -84,7 +84,7 @@ export function startSwitch(node: Node): () => void {
     const isDue = step === 'move' && isEnough
     dueSince = isDue ? (dueSince ?? performance.now()) : undefined
     const hasTurn = dueSince !== undefined && performance.now() - dueSince >= turn * TURN_MS
-    if (typeof step === 'object') await chain.vote(Buffer.from(step.id).toString('hex'), true)
+    if (typeof step === 'object') await chain.vote(step.id.toHex(), true)
     else if (hasTurn) await chain.move({ type: 'policy-set', policy: rules! }, { expiresIn: EXPIRES_IN_EPOCHS })
     else return
     // A motion holds two epochs after it is carried, and a quiet chain makes those only on request.

@@ -44,7 +44,7 @@ export class JoinerRelay {
    */
   async forward({ pass, to }: ForwardRequest, signal: AbortSignal): Promise<Stream> {
     const { cell } = this.#issuerOf(pass)
-    const leave = this.#enter({ pass: Buffer.from(pass.signature).toString('base64'), cell })
+    const leave = this.#enter({ pass: pass.signature.toBase64(), cell })
     try {
       const stream = await this.#open(to, cell, signal)
       stream.addEventListener('close', leave, { once: true })

@@ -74,7 +74,7 @@ export function signedPower(signatures: readonly StampSignature[], validators: V
 /** Verifies a stamp offline. @throws {CodedError} E_STAMP_FILE, E_STAMP_INVALID, or what `verifyExport` throws */
 export function verifyStamp(file: Uint8Array, sha256: Uint8Array, trust: ProofTrust): VerifiedStamp {
   const stamp = decodeStamp(file)
-  const hex = Buffer.from(stamp.sha256).toString('hex')
+  const hex = stamp.sha256.toHex()
   if (!equalBytes(stamp.sha256, sha256))
     throw new CodedError('E_STAMP_INVALID', `the stamp is for other content, whose SHA-256 is ${hex}`, {
       hint: 'the file has changed since it was stamped, or the proof belongs to another file',

@@ -21,7 +21,7 @@ function registerShow(key: Command, io: Io): void {
       const file = await keyFile(io)
       const [peerId, seal] = [await peerIdOfKey(file), await sealOf(file)]
       const { type, raw } = peerIdFromString(peerId).publicKey!
-      const publicKey = Buffer.from(raw).toString('hex')
+      const publicKey = raw.toHex()
       const sealed = seal && `with ${(await import('../../base/sealing/seal-file.ts')).sealText(seal)}`
       await io.document({ peerId, type, publicKey, file, sealed: seal?.with ?? null }, () =>
         list([

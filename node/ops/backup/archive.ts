@@ -137,7 +137,7 @@ export class ArchiveReader {
     const publicKey = publicKeyOf(this.header.peerId)
     if (publicKey === undefined || !verify(publicKey, SIGNATURE_DOMAIN, digest, signature))
       throw damaged('it is not signed by the node that it names')
-    this.#digest = Buffer.from(digest).toString('hex')
+    this.#digest = digest.toHex()
   }
 }
 

@@ -104,9 +104,7 @@ export class Queue {
   }
 
   #lineOf(channel: string): Line {
-    const line = this.#lines.get(channel) ?? { entries: [] }
-    this.#lines.set(channel, line)
-    return line
+    return this.#lines.getOrInsert(channel, { entries: [] })
   }
 
   #run(line: Line): void {

@@ -5,7 +5,7 @@ import { sealFor, secretsOf, unsealFor } from '../../mesh/cell/index.ts'
 /** @returns the box in base64 */
 export async function sealBox(node: NodeContext, purpose: string, bytes: Uint8Array): Promise<string> {
   const box = node.cellState ? await secretsOf(node).seal(purpose, bytes) : sealFor(node.privateKey.raw, purpose, bytes)
-  return Buffer.from(box).toString('base64')
+  return box.toBase64()
 }
 
 export async function openBox(node: NodeContext, purpose: string, text: string): Promise<Buffer> {

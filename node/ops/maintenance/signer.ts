@@ -49,8 +49,12 @@ export class Signer {
       throw new CodedError('E_PARAMETER', 'nonce: give 32 hex digits')
     const report = await this.#sharedReport()
     const { body, signature } = await this.#signed(report, Buffer.from(nonce, 'hex'))
-    const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
-    yield { cell: report.cell, isStable: report.missing.length === 0, body: base64(body), signature: base64(signature) }
+    yield {
+      cell: report.cell,
+      isStable: report.missing.length === 0,
+      body: body.toBase64(),
+      signature: signature.toBase64(),
+    }
   }
 
   #sharedReport(): Promise<Timed> {

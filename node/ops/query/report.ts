@@ -101,8 +101,7 @@ export class Report {
   #note({ peerId, name, data, next }: QueryRow): void {
     if (next !== undefined)
       return void this.#cuts.push(`More nodes follow; --after-node ${shellWord(next)} gets the next page.`)
-    const node = this.#nodes.get(peerId) ?? { name: name || peerId, rows: 0 }
-    this.#nodes.set(peerId, node)
+    const node = this.#nodes.getOrInsert(peerId, { name: name || peerId, rows: 0 })
     const cursor = cursorIn(data)
     if (cursor !== undefined) node.next = cursor
     else if (data !== undefined) Object.assign(node, { rows: node.rows + 1, last: data })

@@ -55,8 +55,7 @@ export class QuerySums {
 
   add({ peerId, name, cell = '-', data, error, next }: QueryRow): void {
     if (next !== undefined) return void (this.#next = next)
-    const sum = this.#cells.get(cell) ?? { nodes: new Set(), failed: new Set(), rows: 0 }
-    this.#cells.set(cell, sum)
+    const sum = this.#cells.getOrInsertComputed(cell, () => ({ nodes: new Set(), failed: new Set(), rows: 0 }))
     sum.nodes.add(peerId)
     if (cursorIn(data) !== undefined) return this.markPartial(name || peerId)
     if (error === undefined) sum.rows++
@@ -108,8 +107,7 @@ export class QuerySums {
   }
 
   #count(column: string, given: string, peerId: string, name: string): void {
-    const values = this.#states.get(column) ?? new Map()
-    this.#states.set(column, values)
+    const values = this.#states.getOrInsert(column, new Map())
     const value = values.has(given) || values.size < MAX_KINDS ? given : 'other'
     const group = values.get(value) ?? { count: 0, nodes: new Map() }
     values.set(value, group)

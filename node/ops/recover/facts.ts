@@ -185,7 +185,7 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
   const { state } = chain
   const listed = new Set(state.operators.flatMap(({ members }) => members.map(peerIdOf)))
   const hasVoted = (id: string): boolean =>
-    state.motions.some((one) => Buffer.from(one.id).toString('hex') === id && one.yes.map(peerIdOf).includes(self))
+    state.motions.some((one) => one.id.toHex() === id && one.yes.map(peerIdOf).includes(self))
   // A line alone must not lead a signer onto a chain that its sender has continued without the other operators.
   const isSigner = operators.length > 1 && membership.verifier.signersOf(cell).includes(self)
   const unaccepted = (cellState && changeToAccept(cell, cellState.tree, state)) ?? null

@@ -100,8 +100,7 @@ function driverOf(node: NodeContext, aftermath: Aftermath): (signal: AbortSignal
       if (old === self) await handOver(node, record, signal)
       if (successorIn(cell.tree, old, record) !== self) continue
       const key = record.nonce.join()
-      if (!successions.has(key)) successions.set(key, new Succession(node, aftermath, old, record.nonce))
-      await successions.get(key)!.run(signal)
+      await successions.getOrInsertComputed(key, () => new Succession(node, aftermath, old, record.nonce)).run(signal)
     }
   }
 }

@@ -66,7 +66,7 @@ export async function signed(
   const { signature: _signature, previous: _previous, ...fields } = draft
   const unsigned = { schema: SCHEMA, ...fields, version, author, ...(previous !== undefined && { previous }) }
   const signature = await sign(key, DOMAIN, encode(unsigned))
-  return { ...unsigned, signature: Buffer.from(signature).toString('base64') }
+  return { ...unsigned, signature: signature.toBase64() }
 }
 
 /** Whether its author has signed exactly this. */
@@ -120,7 +120,7 @@ function inJson(bytes: Uint8Array): unknown {
     return {
       ...(JSON.parse(dagJson.stringify(fields)) as object),
       ...(Array.isArray(media) && { media: media.map(withText) }),
-      ...(signature instanceof Uint8Array && { signature: Buffer.from(signature).toString('base64') }),
+      ...(signature instanceof Uint8Array && { signature: signature.toBase64() }),
     }
   } catch (cause) {
     throw invalid(messageOf(cause), cause)

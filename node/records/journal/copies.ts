@@ -133,8 +133,7 @@ export class JournalCopies {
   }
 
   async start(): Promise<void> {
-    const heads: [Uint8Array, Uint8Array][] = []
-    for await (const head of this.#heads.entries()) heads.push(head)
+    const heads = await Array.fromAsync(this.#heads.entries())
     // A node's journals must be in the order in which it began them, so `/10` comes after `/9`.
     for (const [key, value] of heads.sort(([a], [b]) => a.length - b.length)) {
       const { peerId, ...kept } = JSON.parse(Buffer.from(value).toString()) as Kept

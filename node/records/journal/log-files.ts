@@ -127,8 +127,7 @@ export class SignedHashes {
     }
     const place = Math.floor(index / TILE_WIDTH)
     const key = `${level + 1}/${place}`
-    const upper = this.#upper.get(key) ?? this.tile(level + 1, place)
-    this.#upper.set(key, upper)
+    const upper = this.#upper.getOrInsertComputed(key, () => this.tile(level + 1, place))
     const signed = (await upper)?.[index % TILE_WIDTH]
     const hashes = await hashesIn(this.#read, { level, index, width: TILE_WIDTH })
     const isSigned = hashes !== undefined && signed !== undefined && isEqual(foldHashes(hashes), signed)

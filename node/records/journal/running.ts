@@ -290,7 +290,7 @@ export class RunningJournal {
     return {
       origin,
       size,
-      root: Buffer.from(root).toString('base64'),
+      root: root.toBase64(),
       waiting,
       from: timeOf(await store.firstTime()),
       to: timeOf(store.lastTime),

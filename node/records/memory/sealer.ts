@@ -5,7 +5,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { hosting } from '../../files/hosting/index.ts'
-import { checkStored, copiesOf, type PinDocument } from '../../files/pins/index.ts'
+import { checkStored, copiesOf } from '../../files/pins/index.ts'
 import { Coverage, findWriter, journal, type Part } from '../journal/index.ts'
 import { memorySet, memorySetKeys, type Settings } from './commands.ts'
 import { writeStretch, type Listed } from './format.ts'
@@ -208,8 +208,7 @@ export class Sealer {
   /** A token that may pin must not get its content hosted by naming it as memory, so only this cell's roots go. */
   async #placeAtHosts(signal: AbortSignal): Promise<void> {
     const [node, { hosts }] = [this.#node, readSettings(this.#node)!]
-    const snapshots: PinDocument[] = []
-    for await (const pin of listPins(node, 'snapshot', signal)) snapshots.push(pin)
+    const snapshots = await Array.fromAsync(listPins(node, 'snapshot', signal))
     const first = snapshots.filter(isMemoryPin).sort((a, b) => Date.parse(a.created) - Date.parse(b.created))
     const roots = (await this.#listSound(signal)).map(({ pin }) => pin)
     const failures: unknown[] = []

@@ -68,7 +68,7 @@ export class WitnessedLogs {
     const rows = [...this.#known].map(([origin, { head, checkpoint, conflict, checkedAt }]): LogRow => ({
       origin,
       size: head.size,
-      root: Buffer.from(head.root).toString('base64'),
+      root: head.root.toBase64(),
       checked: checkedAt === null ? null : new Date(checkedAt).toISOString(),
       state: conflict === null ? 'whole' : 'rewritten',
       checkpoint,
@@ -161,7 +161,7 @@ export class WitnessedLogs {
 
   #tell(known: WitnessedLog, state: 'signed' | 'rewritten', { origin, size, root }: Checkpoint): void {
     known.toldAt = this.#init.now()
-    this.#init.tell({ state, origin, size, root: Buffer.from(root).toString('base64') })
+    this.#init.tell({ state, origin, size, root: root.toBase64() })
   }
 
   /** Returns the checkpoint with only the log's own signatures. */

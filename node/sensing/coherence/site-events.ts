@@ -182,8 +182,7 @@ export class SiteEvents {
   }
 
   async #readNewest(): Promise<Map<string, ListedSiteEvent>> {
-    const all: ListedSiteEvent[] = []
-    for await (const listed of this.list()) all.push(listed)
+    const all = await Array.fromAsync(this.list())
     this.#count = all[0]?.number ?? 0
     return new Map(all.toReversed().map((listed) => [makeSiteKey(listed), listed]))
   }

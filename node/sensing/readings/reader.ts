@@ -212,8 +212,7 @@ export class Reader implements Omit<ReadingsStore, 'import'> {
   #handInOnce(name: string, site: string, signal: AbortSignal): Promise<unknown> {
     const key = recordKey(name, site)
     const end = (): boolean => this.#returns.delete(key)
-    if (!this.#returns.has(key)) this.#returns.set(key, this.handIn({ signal: name, site }, signal).then(end, end))
-    return this.#returns.get(key)!
+    return this.#returns.getOrInsertComputed(key, () => this.handIn({ signal: name, site }, signal).then(end, end))
   }
 
   async #open(op: 'open' | 'open-series', name: string, site: string, span: Span, signal: AbortSignal): Promise<Open> {

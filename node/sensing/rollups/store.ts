@@ -120,9 +120,7 @@ export class SignalRollups {
   }
 
   of(name: string): Rollups {
-    const series = this.all.get(name) ?? new Rollups(this.#store, `signal/${name}`)
-    this.all.set(name, series)
-    return series
+    return this.all.getOrInsertComputed(name, () => new Rollups(this.#store, `signal/${name}`))
   }
 }
 

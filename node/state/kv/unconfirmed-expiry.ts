@@ -24,7 +24,7 @@ export async function writeWhileUnconfirmed(parts: Parts, operation: kv.Operatio
   const periods = new Map<string, number>()
   for (const leaf of leavesOf(operation)) {
     if (leaf.type !== 'put' || leaf.ttl === undefined) continue
-    const key = Buffer.from(leaf.key).toString('hex')
+    const key = leaf.key.toHex()
     periods.set(key, Math.max(1000 * leaf.ttl, periods.get(key) ?? 0))
   }
   for (const [key, periodMs] of periods) {

@@ -64,8 +64,7 @@ export class Archive {
     for (const [key, own] of group) {
       const ids = this.#store.getSync(this.#indexKey(key))
       for (const id of ids === undefined ? [] : Buffer.from(ids).toString().split(',')) {
-        const entry = entries.get(id) ?? decodeEntry(this.read(id)!)
-        entries.set(id, entry)
+        const entry = entries.getOrInsertComputed(id, () => decodeEntry(this.read(id)!))
         own.push(entry)
         for (const write of entry.writes) if (!group.has(write.key)) group.set(write.key, [])
       }

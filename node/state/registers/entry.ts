@@ -21,7 +21,7 @@ export interface Entry extends Stamp {
   bytes: Uint8Array
 }
 
-export const toHex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
+export const toHex = (bytes: Uint8Array): string => bytes.toHex()
 export const fromHex = (text: string): Uint8Array => Buffer.from(text, 'hex')
 export const idOf = (data: Uint8Array | string): string => hash('sha256', data).slice(0, 32)
 export const peerOfWriter = (writer: string): string => peerIdOf(fromHex(writer))

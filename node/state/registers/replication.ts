@@ -157,8 +157,7 @@ export class Replication {
     const isInBudget = entry !== undefined && this.#budgets.take('', SENT_BYTES, performance.now(), entry.bytes.length)
     for (const cell of cells) {
       const topic = cell === MESH[0] ? this.#topic : cellRegistersTopic(this.#node.membership.meshId, cell)
-      const frame = this.#outbox.get(topic) ?? { entries: [], hasMore: false }
-      this.#outbox.set(topic, frame)
+      const frame = this.#outbox.getOrInsert(topic, { entries: [], hasMore: false })
       const bytes = frame.entries.reduce((sum, { length }) => sum + length, entry?.bytes.length ?? 0)
       if (isInBudget && bytes <= FRAME_BYTES && frame.entries.length < MAX_ASKED) frame.entries.push(entry.bytes)
       else frame.hasMore = true
@@ -265,8 +264,7 @@ export class Replication {
   #noteListed(cell: string, listed: ReadonlySet<Space>): void {
     for (const space of this.#spaces.all()) {
       if (!space.writers.includes(cell) || space.writers.includes(this.#node.membership.self.cell)) continue
-      const listers = this.#listers.get(space) ?? new Set()
-      this.#listers.set(space, listers)
+      const listers = this.#listers.getOrInsert(space, new Set())
       listers[listed.has(space) ? 'add' : 'delete'](cell)
     }
   }

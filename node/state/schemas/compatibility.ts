@@ -142,8 +142,7 @@ function ofKeyword(
 /** Returns the same object each time, so that `Assumptions` recognises it. */
 function narrowed(writer: Keywords, type: string): Keywords {
   if (writer['type'] === type) return writer
-  const byType = NARROWED.get(writer) ?? {}
-  NARROWED.set(writer, byType)
+  const byType = NARROWED.getOrInsert(writer, {})
   return (byType[type] ??= { ...writer, type })
 }
 

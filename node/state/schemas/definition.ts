@@ -34,8 +34,7 @@ export function textOf(part: unknown): string {
   const numbers = new Map<Definition, number>()
   const replacer = (_key: string, value: unknown): unknown => {
     if (!(value instanceof Definition)) return value
-    if (!numbers.has(value)) numbers.set(value, numbers.size)
-    return numbers.get(value)
+    return numbers.getOrInsert(value, numbers.size)
   }
   const texts = [JSON.stringify(part, replacer)]
   for (const { schema } of numbers.keys()) texts.push(JSON.stringify(schema, replacer))

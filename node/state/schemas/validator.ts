@@ -106,8 +106,7 @@ class Links {
   #keyword(definition: Definition) {
     if (!this.#validators.has(definition)) this.#validators.set(definition, undefined)
     const check = (value: unknown, place?: { instancePath: string }): boolean => {
-      const results = this.#results.get(definition) ?? new Map<unknown, ErrorObject[]>()
-      this.#results.set(definition, results)
+      const results = this.#results.getOrInsert(definition, new Map<unknown, ErrorObject[]>())
       const validate = this.#validators.get(definition)!
       if (!results.has(value)) results.set(value, validate(value) ? [] : relevant(validate.errors!))
       const errors = results.get(value)!

@@ -36,8 +36,7 @@ export function admitTokens(load: () => Promise<Tokens>): Admit {
 /** Returns the certificate whose key the client of a connection has proved to hold. */
 export function clientCertificateOf(socket: Socket): X509Certificate | undefined {
   if (!('encrypted' in socket)) return undefined
-  if (!certificates.has(socket)) certificates.set(socket, (socket as TLSSocket).getPeerX509Certificate())
-  return certificates.get(socket)
+  return certificates.getOrInsertComputed(socket, () => (socket as TLSSocket).getPeerX509Certificate())
 }
 
 /** A browser presents its certificate for the pages of every site. It sends no `Origin` for their images and links. */

@@ -37,5 +37,5 @@ function decoded({ subject, data, encoding }: Batch['messages'][number]): Public
 
 function rowOf({ subject, data, from }: Message): TopicRow {
   if (typeof data === 'string') return { type: 'message', subject, data, from }
-  return { type: 'message', subject, data: Buffer.from(data).toString('base64'), encoding: 'base64', from }
+  return { type: 'message', subject, data: data.toBase64(), encoding: 'base64', from }
 }

@@ -1,11 +1,9 @@
 import { titleOf } from './reminder-store.ts'
 import type { Reminder } from './routes.ts'
-import { DAY_MS, DAYS, nextDue, offsetMs } from './schedule.ts'
+import { DAY_MS, DAYS, inZone, nextDue } from './schedule.ts'
 
 /** Calendar programs know zones by name. For those that do not, the file lists the changes of this many years. */
 const ZONE_YEARS = 10
-const STEP_MS = 7 * DAY_MS
-const MINUTE_MS = 60_000
 const MAX_LINE_BYTES = 75
 
 /** Writes reminders as recurring events with an alarm (RFC 5545). */
@@ -39,12 +37,15 @@ function eventOf(reminder: Reminder, nowMs: number): string[] {
 
 function zoneOf(zone: string, nowMs: number): string[] {
   const startMs = (Math.floor(nowMs / DAY_MS) - 2) * DAY_MS
-  const changes = [startMs]
-  for (let from = startMs; from < startMs + ZONE_YEARS * 366 * DAY_MS; from += STEP_MS)
-    if (offsetMs(zone, from) !== offsetMs(zone, from + STEP_MS)) changes.push(changeIn(zone, from, from + STEP_MS))
+  const offsetMs = (unixMs: number): number => inZone(zone, unixMs).offsetNanoseconds / 1e6
+  const changes: number[] = []
+  for (let at = startMs; at < startMs + ZONE_YEARS * 366 * DAY_MS;) {
+    changes.push(at)
+    at = inZone(zone, at).getTimeZoneTransition('next')?.epochMilliseconds ?? Infinity
+  }
   const observances = changes.flatMap((unixMs, index) => {
-    const [before, after] = [offsetMs(zone, unixMs - 1), offsetMs(zone, unixMs)]
-    const isSummer = after > (index === 0 ? offsetMs(zone, changes[1] ?? unixMs) : before)
+    const [before, after] = [offsetMs(unixMs - 1), offsetMs(unixMs)]
+    const isSummer = after > (index === 0 ? offsetMs(changes[1] ?? unixMs) : before)
     return component(isSummer ? 'DAYLIGHT' : 'STANDARD', [
       `DTSTART:${stamp(unixMs + before)}`,
       `TZOFFSETFROM:${offsetText(before)}`,
@@ -52,14 +53,6 @@ function zoneOf(zone: string, nowMs: number): string[] {
     ])
   })
   return component('VTIMEZONE', [`TZID:${zone}`, ...observances])
-}
-
-/** Finds the minute between two instants at which the clocks change. */
-function changeIn(zone: string, fromMs: number, toMs: number): number {
-  if (toMs - fromMs <= MINUTE_MS) return toMs
-  const middle = fromMs + Math.floor((toMs - fromMs) / 2 / MINUTE_MS) * MINUTE_MS
-  const isLater = offsetMs(zone, middle) === offsetMs(zone, fromMs)
-  return isLater ? changeIn(zone, middle, toMs) : changeIn(zone, fromMs, middle)
 }
 
 const component = (name: string, lines: string[]): string[] => [`BEGIN:${name}`, ...lines, `END:${name}`]

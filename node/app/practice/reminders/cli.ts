@@ -10,7 +10,7 @@ import { printable } from '../../../base/cli/text.ts'
 import { glyphMeant } from '../../../records/glyphs/index.ts'
 import { calendarOf } from './calendar.ts'
 import { addReminder, exportReminders, listReminders, removeReminder, type Reminder } from './routes.ts'
-import { DAYS, offsetMs, zoneCalled } from './schedule.ts'
+import { DAYS, inZone, zoneCalled } from './schedule.ts'
 
 const RANGES: Record<string, string> = { daily: 'mon-sun', weekdays: 'mon-fri', weekends: 'sat-sun' }
 const FULL_DAYS = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday', 'sunday']
@@ -123,8 +123,7 @@ function described(reminder: Reminder): string {
 }
 
 function nextText({ next, zone }: Reminder): string {
-  const dueMs = Date.parse(next)
-  return new Date(dueMs + offsetMs(zone, dueMs)).toISOString().slice(0, 16).replace('T', ' ')
+  return inZone(zone, Date.parse(next)).toPlainDateTime().toString({ smallestUnit: 'minute' }).replace('T', ' ')
 }
 
 function tableOf(reminders: readonly Reminder[], width: number | undefined): string {

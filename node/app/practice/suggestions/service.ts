@@ -4,7 +4,7 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { CallOptions } from '../../../base/http/local-call.ts'
 import { serve } from '../../../base/http/serve.ts'
 import { listPins } from '../../../files/pins/index.ts'
-import { listGlyphs, type GlyphRow } from '../../../records/glyphs/index.ts'
+import { listGlyphs } from '../../../records/glyphs/index.ts'
 import { findContent } from '../../../compute/search/index.ts'
 import { rankGlyphs, type Session } from './rank.ts'
 import { NO_GLYPHS, suggestGlyphs } from './routes.ts'
@@ -26,8 +26,7 @@ export function create({ api }: NodeContext): RunningFeature {
     handlers: [
       serve(suggestGlyphs, async ({ params: { text, limit }, caller, signal }) => {
         const options = { caller, signal }
-        const glyphs: GlyphRow[] = []
-        for await (const row of (await api.call(listGlyphs, { stale: true }, options)).rows) glyphs.push(row)
+        const glyphs = await Array.fromAsync((await api.call(listGlyphs, { stale: true }, options)).rows)
         if (glyphs.length === 0) return { suggestions: [], notice: NO_GLYPHS }
         const [found, sessions] = await Promise.all([search(text.trim(), options), keptSessions(api, options)])
         const suggestions = rankGlyphs({ text, glyphs, hits: found?.hits ?? [], sessions }).slice(0, limit)

@@ -140,6 +140,6 @@ export class Checker {
     const vote = { mesh: this.#node.membership.meshId, job, cell, result: answer.result }
     const fault = faultOfVote(vote, { ...answer, commitment: hash, publicKey: peerIdFromString(node).publicKey!.raw })
     if (fault !== undefined) throw new Error(fault)
-    return { ...vote, node, signature: Buffer.from(answer.signature).toString('base64') }
+    return { ...vote, node, signature: answer.signature.toBase64() }
   }
 }

@@ -29,7 +29,7 @@ export async function encryptedScores(
   const scores: Float64Array[] = []
   for (const batch of groupsOf(examples, layout.rows * Math.max(1, Math.floor(MAX_ANSWERS / layout.answers)))) {
     const requests = [...groupsOf(batch, layout.rows)].map((some) => key.encrypt(some.map(({ inputs }) => inputs)))
-    const answers = await exchange(requests.map((bytes) => Buffer.from(bytes).toString('base64')))
+    const answers = await exchange(requests.map((bytes) => bytes.toBase64()))
     const decoded = answers.map((text) => Buffer.from(text, 'base64'))
     const opened = [...groupsOf(decoded, layout.answers)].flatMap((some) => key.decrypt(some) ?? [])
     // A damaged answer does not end the loop, because the node must not learn what a decryption gave.

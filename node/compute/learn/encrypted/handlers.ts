@@ -30,7 +30,7 @@ export function encryptedHandlers(node: NodeContext, evaluator: Evaluator | unde
         })
       const requests = params.ciphertexts.map((text) => Buffer.from(text, 'base64'))
       const answers = await ready.evaluate(model, requests, signal)
-      return { ciphertexts: answers.map((bytes) => Buffer.from(bytes).toString('base64')) }
+      return { ciphertexts: answers.map((bytes) => bytes.toBase64()) }
     }),
   ]
 }

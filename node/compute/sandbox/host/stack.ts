@@ -17,8 +17,7 @@ function mapOf({ files }: Script): SourceMap | undefined {
 /** Points the frames of a stack trace at the files and lines that the script was packed from. */
 export function inSource(script: Script, stack: string): string {
   return stack.replace(/\[packed\]:(\d+):(\d+)/g, (frame, line: string, column: string) => {
-    if (!maps.has(script)) maps.set(script, mapOf(script))
-    const entry = maps.get(script)?.findEntry(Number(line) - 1, Number(column) - 1)
+    const entry = maps.getOrInsertComputed(script, () => mapOf(script))?.findEntry(Number(line) - 1, Number(column) - 1)
     if (entry === undefined || !('originalSource' in entry)) return frame
     return `${entry.originalSource}:${entry.originalLine + 1}:${entry.originalColumn + 1}`
   })

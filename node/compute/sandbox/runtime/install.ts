@@ -95,8 +95,7 @@ export function installRuntime(vm: QuickJS, { rejections, hasWeb, isJob, bridge 
   function evaluate(code: string): JSValueHandle {
     // A job must use the same memory whether or not its thread has run another one before.
     if (isJob) return vm.evalCode(code, '<host>', EvalFlags.STRICT)
-    if (!bytecodes.has(code)) bytecodes.set(code, vm.compile(code, '<host>', EvalFlags.STRICT))
-    return vm.evalBytecode(bytecodes.get(code)!)
+    return vm.evalBytecode(bytecodes.getOrInsertComputed(code, () => vm.compile(code, '<host>', EvalFlags.STRICT)))
   }
   // The engine copies the handle that a function returns, and nothing else would free the original.
   let returned: JSValueHandle | undefined

@@ -62,8 +62,10 @@ export function rewriteBody(body: Uint8Array, parameters: number, globals: Globa
     const kind = readInstruction(reader)
     const isSkipped = previous === 'loop' ? globals.fuel === undefined : hidesNaN(previous) && hidesNaN(kind)
     if (previous !== 'other' && previous !== 'call' && previous !== 'compare' && !isSkipped) {
-      if (!checks.has(previous)) checks.set(previous, checkOf(previous, locals++, globals))
-      parts.push(body.subarray(copied, start), checks.get(previous)![1])
+      parts.push(
+        body.subarray(copied, start),
+        checks.getOrInsertComputed(previous, () => checkOf(previous, locals++, globals))[1],
+      )
       copied = start
     }
     hasCalls ||= kind === 'call'

@@ -140,7 +140,7 @@ async function offersFor(
     offers.push(...(await orphansFor(device.node, locator, further, signal)))
     const unsearched: string[] = []
     const ask = async (host: string): Promise<void> => {
-      const rows = await askCell(device, host, [Buffer.from(locator).toString('hex'), further], signal)
+      const rows = await askCell(device, host, [locator.toHex(), further], signal)
       if (rows === undefined) unsearched.push(host)
       for (const row of rows ?? [])
         if (!offers.some((one) => one.host === host && one.version === row.version)) offers.push({ ...row, host })

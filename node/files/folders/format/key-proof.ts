@@ -35,5 +35,5 @@ export async function provenKeys(proof: KeyProof, nodes: Nodes, hostKey: Ed25519
   const { key, signature, further, tag } = proof
   const isSigned = await publicKeyFromRaw(key).verify(Buffer.from(textOf(nodes)), signature)
   const isTagged = timingSafeEqual(tag, tagOf(identityOfNode(hostKey), further, nodes))
-  return [...(isSigned ? [Buffer.from(key).toString('hex')] : []), ...(isTagged ? [further] : [])]
+  return [...(isSigned ? [key.toHex()] : []), ...(isTagged ? [further] : [])]
 }

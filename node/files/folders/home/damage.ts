@@ -60,8 +60,7 @@ export class Damage {
     if (!(await this.#isSuspected) && (await content.local.stat()).pins.failed === 0) return []
     this.#isSuspected = Promise.resolve(true)
     for (const known of this.#surveys.keys()) if (!folders.get(cellState!.tree, known)) this.#surveys.delete(known)
-    const survey = this.#surveys.get(id) ?? { whole: new Set() }
-    this.#surveys.set(id, survey)
+    const survey = this.#surveys.getOrInsertComputed(id, () => ({ whole: new Set() }))
     const key = `${version} ${this.changes}`
     if (survey.running?.key !== key) {
       const search = (): Promise<string[]> => this.#search(id, version, survey)

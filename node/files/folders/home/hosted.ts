@@ -129,7 +129,7 @@ export class HostedVersions {
       else if (read !== undefined) summary.rows.push({ state: 'held', cell, version, sequence: read.sequence })
       else summary.roots = undefined
       if (read === undefined) continue
-      summary.keys.add(Buffer.from(read.access.recoveryKey).toString('hex'))
+      summary.keys.add(read.access.recoveryKey.toHex())
       for (const { peerId } of read.access.issued) summary.keys.add(peerId)
     }
     signal.throwIfAborted()

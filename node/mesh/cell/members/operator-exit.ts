@@ -12,7 +12,7 @@ import type { OperatorExitRow } from '../schemas.ts'
 
 const LOOK_MS = 500
 
-const formatId = ({ id }: Motion): string => Buffer.from(id).toString('hex')
+const formatId = ({ id }: Motion): string => id.toHex()
 const findOperator = ({ operators }: MeshState, name: string) => operators.find(({ cell }) => cell === name)
 
 /** @returns the pending motion that removes an operator */

@@ -25,8 +25,6 @@ const ASK_MS = 2000
 
 type Inviter = Voter & Pick<Parts, 'clock'>
 
-const bytesOf = (nonce: string): Uint8Array<ArrayBuffer> => Uint8Array.from(Buffer.from(nonce, 'hex'))
-
 function refuse(message: string, hint: string): CodedError {
   return new CodedError('E_INVALID_INPUT', message, { hint })
 }
@@ -55,14 +53,12 @@ export async function inviteOperator(
   const document = await issue({ cell, rights: weight === 0 ? ['issue'] : ['issue', 'found'] })
   const former = invitations.get(cellState.tree, cell)
   if (former !== undefined)
-    await cellState.submit(requestOf(ticketVoid, { nonce: bytesOf(former.nonce), expires: former.expires }))
+    await cellState.submit(requestOf(ticketVoid, { nonce: Uint8Array.fromHex(former.nonce), expires: former.expires }))
   const { nonce, expires } = parseTicket(document.ticket)
   for (const [other, one] of invitations.entries(cellState.tree))
     if (one.expires < node.clock.earliest() && findNewcomer(node, one) === undefined)
       await cellState.submit(requestOf(invitationEnd, { cell: other, nonce: one.nonce }))
-  await cellState.submit(
-    requestOf(operatorInvite, { cell, nonce: Buffer.from(nonce).toString('hex'), expires, weight }),
-  )
+  await cellState.submit(requestOf(operatorInvite, { cell, nonce: nonce.toHex(), expires, weight }))
   const [total, own] = [weightOf(voters), voters.filter((one) => one.cell === membership.self.cell)]
   const awaited = isQuorum(weightOf(own), total) ? [] : voters.filter((one) => !own.includes(one))
   const isNeeded = !isQuorum(total, total + weight)
@@ -73,7 +69,7 @@ export async function inviteOperator(
 }
 
 function findNewcomer({ cellState }: Voter, { nonce }: Invitation): string | undefined {
-  return listRedeemers(cellState!.tree, bytesOf(nonce))[0]
+  return listRedeemers(cellState!.tree, Uint8Array.fromHex(nonce))[0]
 }
 
 /** The invitations whose tickets have been used. */

@@ -7,7 +7,7 @@ import { givenFound } from '../../membership/index.ts'
 import type { Naming } from '../documents.ts'
 import type { MotionRow } from '../types.ts'
 
-export const idOf = ({ id }: Pick<Motion, 'id'>): string => Buffer.from(id).toString('hex')
+export const idOf = ({ id }: Pick<Motion, 'id'>): string => id.toHex()
 
 export function stateOf(motion: Motion, { height, validators }: MeshState): MotionRow['state'] {
   if (motion.carried !== undefined) return 'carried'

@@ -12,7 +12,7 @@ const FILE = 'trust.json'
 /** After a crash, the file is at most this part of the trusting period behind the chain. */
 const STALE_SHARE = 1 / 10
 
-export const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
+export const base64Of = (bytes: Uint8Array): string => bytes.toBase64()
 
 /**
  * @param asked - the CID that this node has at the height in question

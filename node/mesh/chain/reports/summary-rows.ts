@@ -61,7 +61,7 @@ export function summaryRows(
         reports: size,
         counted: counted.length,
         t: [mean(0), mean(1)],
-        root: Buffer.from(root).toString('hex'),
+        root: root.toHex(),
         signers: signers.map((key) => named(key).name),
         ...(summary.event && { events: groupEvents(sitesIn(summary)) }),
       }

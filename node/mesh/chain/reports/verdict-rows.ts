@@ -126,7 +126,7 @@ export function describeReport(report: PhaseReport) {
     nEff: nEffMilli / 1000,
     collapsed,
     alignment: alignment && { magnitude: alignment.magnitude / Q30_ONE, argument: alignment.argument / 1e6 },
-    heads: heads.map((head) => Buffer.from(head).toString('hex')),
+    heads: heads.map((head) => head.toHex()),
   }
   return { ...valueRow(report), signed }
 }

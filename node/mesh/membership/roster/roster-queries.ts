@@ -24,8 +24,6 @@ const question = z
   .partial()
 const row = z.union([z.object({ peerId: peerIdSchema, entry: z.base64() }), z.object({ block: z.base64() })])
 const listedRow = z.object({ peerId: peerIdSchema, status: z.string() })
-const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
-const bytesOf = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'base64'))
 
 /**
  * Yields the entries that are asked for, or those of the full nodes. With `root`, the path to the first one follows.
@@ -46,11 +44,11 @@ export async function* answerRoster(
     const entry = peerIdSchema.safeParse(peerId).success ? roster.entry(peerId) : undefined
     if (entry === undefined) continue
     const { certificate: _, ...shown } = entry
-    yield { peerId, ...shown, entry: base64(entryRecord.encode(entry)) }
+    yield { peerId, ...shown, entry: entryRecord.encode(entry).toBase64() }
   }
   if (peer === undefined || wanted === undefined) return
   const path = await operations.cell.proveMember(peer, wanted, asker.isOutsider === true)
-  if (path.every(({ length }) => length <= MAX_BLOCK_BYTES)) for (const block of path) yield { block: base64(block) }
+  if (path.every(({ length }) => length <= MAX_BLOCK_BYTES)) for (const block of path) yield { block: block.toBase64() }
 }
 
 export function rosterNetwork({
@@ -94,8 +92,8 @@ export async function readAnswer(
   let left = 1 + MAX_ISSUERS + MAX_PATH
   for await (const one of rows) {
     const parsed = row.parse(one)
-    if ('block' in parsed) path.push(bytesOf(parsed.block))
-    else if (peerIds.includes(parsed.peerId)) found.set(parsed.peerId, bytesOf(parsed.entry))
+    if ('block' in parsed) path.push(Uint8Array.fromBase64(parsed.block))
+    else if (peerIds.includes(parsed.peerId)) found.set(parsed.peerId, Uint8Array.fromBase64(parsed.entry))
     if (--left === 0) break
   }
   const proved = attested && path.length > 0 ? entryIn(attested, rosterKey(peerIds[0]!), path) : undefined

@@ -30,10 +30,8 @@ const ID_CHARS = 10
 type Terms = Pick<Ticket, 'nonce' | 'uses' | 'expires'>
 type Known = Terms & Pick<TicketRow, 'role' | 'cell' | 'issuer'>
 
-const hex = (nonce: Uint8Array): string => Buffer.from(nonce).toString('hex')
-
 /** The id names a ticket, but admits nobody. */
-export const ticketId = (nonce: Uint8Array): string => hex(nonce).slice(0, ID_CHARS)
+export const ticketId = (nonce: Uint8Array): string => nonce.toHex().slice(0, ID_CHARS)
 
 export function countUsesLeft(tree: Tree, ticket: Terms, now: number): number {
   if (ticket.expires <= now || !isOfSeries(tree, ticket.nonce)) return 0
@@ -59,7 +57,7 @@ export async function* answerTickets(node: NodeContext, { peer }: Pick<Asker, 'p
   const [{ tickets, unlistedUntil }, now] = [await node.membership.issued.read(), node.clock.now()]
   for (const ticket of tickets) {
     if (countUsesLeft(node.cellState.tree, ticket, now) === 0) continue
-    const [nonce, expires] = [hex(ticket.nonce), new Date(ticket.expires).toISOString()]
+    const [nonce, expires] = [ticket.nonce.toHex(), new Date(ticket.expires).toISOString()]
     yield { ...ticket, id: ticketId(ticket.nonce), nonce, expires, hasUnlisted: unlistedUntil > now }
   }
 }
@@ -81,7 +79,7 @@ async function gather(node: NodeContext, signal: AbortSignal): Promise<{ known: 
   const [known, gaps]: [Map<string, Known>, TicketList['gaps']] = [new Map(), []]
   // The cell also knows of a ticket that no node lists, once somebody has used it.
   for (const record of listTickets(cellState.tree))
-    known.set(hex(record.nonce), { ...record, role: null, cell: null, issuer: null })
+    known.set(record.nonce.toHex(), { ...record, role: null, cell: null, issuer: null })
   const ask = async ({ peerId, name }: (typeof issuers)[number]): Promise<void> => {
     try {
       const rows = await fetchTickets(node, peerId, anySignal([signal, AbortSignal.timeout(ASK_TIMEOUT_MS)]))
@@ -149,7 +147,7 @@ export async function voidTicket(
 
 async function findById(node: NodeContext, id: string, signal: AbortSignal): Promise<Terms> {
   const { known, gaps } = await gather(node, signal)
-  const [found, ...others] = known.filter(({ nonce }) => hex(nonce).startsWith(id))
+  const [found, ...others] = known.filter(({ nonce }) => nonce.toHex().startsWith(id))
   if (others.length > 0)
     throw new CodedError('E_INVALID_INPUT', `the ids of several tickets begin with ${id}`, {
       hint: 'give the whole id, as `kairos invite ls` shows it',

@@ -18,7 +18,7 @@ const TLS_HANDSHAKE = 0x16
 const READ_BYTES = 65_536
 
 const tls = (): typeof import('node:tls') => process.getBuiltinModule('node:tls')
-const identityOf = ({ id }: Offer): string => Buffer.from(id).toString('hex')
+const identityOf = ({ id }: Offer): string => id.toHex()
 const pathOf = (socket: Socket): string =>
   [socket.remoteAddress, socket.remotePort, socket.localAddress, socket.localPort].join()
 

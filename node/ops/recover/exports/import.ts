@@ -72,7 +72,7 @@ async function setName({ cellState, membership }: NodeContext, { name, cid, was 
 async function setKey(node: NodeContext, { value, was, expires, ...row }: Row<'key'>): Promise<boolean> {
   const [store, key] = [await node.load(kv), Buffer.from(row.key, 'base64')]
   const [present] = (await store.range(OWNER, { key })).kvs
-  const found = present === undefined ? null : Buffer.from(present.value).toString('base64')
+  const found = present === undefined ? null : present.value.toBase64()
   const ttl = expires === 0 ? undefined : Math.ceil((expires - node.clock.earliest()) / 1000)
   if (found === value || (ttl ?? 1) <= 0) return true
   if (found !== was) return false

@@ -40,7 +40,6 @@ export async function writeBundle(io: Io, file: string, findings: Finding[]): Pr
 }
 
 async function textOf(chunks: AsyncIterable<Uint8Array>): Promise<string> {
-  const read: Uint8Array[] = []
-  for await (const chunk of chunks) read.push(chunk)
+  const read = await Array.fromAsync(chunks)
   return Buffer.concat(read).toString()
 }

@@ -85,8 +85,7 @@ function rangeText({ from, count, mean, min, max, collapsed, source }: HistoryRo
 
 async function draw(io: Io, file: string, { points = 400, to = Date.now(), ...range }: Range): Promise<void> {
   const client = createClient(io)
-  const all: HistoryRow[] = []
-  for await (const row of client.rows(journalHistory, { ...range, to, points })) all.push(row)
+  const all = await Array.fromAsync(client.rows(journalHistory, { ...range, to, points }))
   // One line must not join two sources.
   const rows = all.some(({ source }) => source === 'sensors') ? all.filter(({ source }) => source === 'sensors') : all
   noteCut(io, await describeGap(client.ask(journalStatus), range.from))

@@ -32,7 +32,6 @@ interface Observed {
 }
 
 const iso = (time: number | undefined): string | null => (time === undefined ? null : new Date(time).toISOString())
-const base64 = (hash: Uint8Array): string => Buffer.from(hash).toString('base64')
 
 /** Reads back all entries since the last recorded observation, that one included, and records the result if it is due. */
 export async function observe(observer: Observer): Promise<WitnessStatus> {
@@ -43,7 +42,7 @@ export async function observe(observer: Observer): Promise<WitnessStatus> {
   let last = stored?.origin === journal.origin ? stored : undefined
   const tally: Tally = { upMs: 0, layers: {}, ...structuredClone(last?.tally), gapAt: undefined }
   const [size, now] = [journal.store.size, node.clock.now()]
-  const root = base64(journal.store.root())
+  const root = journal.store.root().toBase64()
   const from = Math.max(journal.store.first, last?.size ?? size - FIRST_ENTRIES)
   const fault = await findFault(journal, { from, size, last, tally, turn: Math.floor(now / everyMs) })
   if (fault !== undefined) await observer.noteFault(fault, journal.origin)
@@ -101,7 +100,7 @@ async function findFault(journal: Journal, stretch: Stretch): Promise<Problem | 
     if (text !== undefined) return { kind: 'damaged', text }
     // The hashes of pruned entries may be gone.
     if (last === undefined || last.size < store.first) return undefined
-    if (last.size <= size && base64(await store.tree.root(last.size)) === last.root) return undefined
+    if (last.size <= size && (await store.tree.root(last.size)).toBase64() === last.root) return undefined
     return {
       kind: 'rewritten',
       text: `its first ${last.size} entries are not those that it observed at ${iso(last.time)}`,

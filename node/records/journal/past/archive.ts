@@ -38,10 +38,7 @@ export class Archive {
         hint: 'limit their age with journal.keep_s',
       })
     const label = summarize(stretch)
-    const [id, value] = [
-      `${label.origin}/${label.from}/${Buffer.from(label.root).toString('hex')}`,
-      labelCodec.encode(label),
-    ]
+    const [id, value] = [`${label.origin}/${label.from}/${label.root.toHex()}`, labelCodec.encode(label)]
     await this.#rows.batch([
       { type: 'put', key: `l/${id}`, value },
       { type: 'put', key: `s/${id}`, value: stretchCodec.encode(stretch.data) },

@@ -192,8 +192,9 @@ export class Exchange {
     if (this.#node.membership.self.role !== 'full')
       throw new CodedError('E_JOURNAL_STRANGER', 'only the full nodes of a cell hand journals over to each other')
     const [key, waited] = [`${peer}`, AbortSignal.timeout(TAKE_MS)]
-    const taking = this.#taking.get(key) ?? this.takeFrom(peer).finally(() => this.#taking.delete(key))
-    this.#taking.set(key, taking)
+    const taking = this.#taking.getOrInsertComputed(key, () =>
+      this.takeFrom(peer).finally(() => this.#taking.delete(key)),
+    )
     return unlessAborted(taking, waited).then(
       () => true,
       (error: unknown) => (waited.aborted ? false : Promise.reject(error)),

@@ -1,4 +1,4 @@
-import { lineBytes, type LineBytes, bytes, TableReader } from '../../inputs/index.ts'
+import { lineBytes, bytes, TableReader } from '../../inputs/index.ts'
 import type { AnalyzeOptions } from './options.ts'
 
 /** This many bytes of an input are read to see whether its times are evenly spaced. */
@@ -66,8 +66,7 @@ export async function evenRate(head: Head, options: AnalyzeOptions): Promise<num
 }
 
 export async function readHeadTable({ chunks, isAll }: Head, reader: TableReader): Promise<void> {
-  const pieces: LineBytes[] = []
-  for await (const some of lineBytes()(from(chunks))) pieces.push(some)
+  const pieces = await Array.fromAsync(lineBytes()(from(chunks)))
   // The last line of a part may be cut.
   for (const some of isAll ? pieces : pieces.slice(0, -1)) reader.take(some)
   reader.end()

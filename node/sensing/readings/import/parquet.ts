@@ -157,9 +157,7 @@ type Unscaled = number | bigint | Uint8Array
 
 function decimalOf(stored: Unscaled, scale: number): string {
   const unscaled =
-    stored instanceof Uint8Array
-      ? BigInt.asIntN(8 * stored.length, BigInt(`0x0${Buffer.from(stored).toString('hex')}`))
-      : BigInt(stored)
+    stored instanceof Uint8Array ? BigInt.asIntN(8 * stored.length, BigInt(`0x0${stored.toHex()}`)) : BigInt(stored)
   if (scale <= 0) return String(unscaled)
   const digits = String(unscaled < 0n ? -unscaled : unscaled).padStart(scale + 1, '0')
   return `${unscaled < 0n ? '-' : ''}${digits.slice(0, -scale)}.${digits.slice(-scale)}`

@@ -146,8 +146,7 @@ async function* segmentsOf(
   for (const day of cutIntoDays(mapped(table, (columns, series) => (series === PLAIN ? undefined : columns)))) {
     const fromUs = Math.floor(endsOf(day).firstUs / DAY_US) * DAY_US
     const index = { cell, entries: record?.root.entries ?? [] }
-    const others: SegmentEntry[] = []
-    for await (const entry of reader.segmentsIn(index, { fromUs, toUs: fromUs + DAY_US }, signal)) others.push(entry)
+    const others = await Array.fromAsync(reader.segmentsIn(index, { fromUs, toUs: fromUs + DAY_US }, signal))
     const isAlone = ({ cid }: SegmentEntry): boolean => others.filter((one) => one.cid === cid).length === 1
     const tail = others.findLast((entry) => isOpen(entry) && mayMerge(entry, marks, sealedMs) && isAlone(entry))
     // A segment that cannot be read is left as it is.

@@ -89,8 +89,7 @@ const packed = new WeakMap<object, Phases>()
 
 function packOnce(series: Series): Phases[] {
   if (series.newest === undefined) return []
-  if (!packed.has(series.newest)) packed.set(series.newest, pack(series))
-  return [packed.get(series.newest)!]
+  return [packed.getOrInsertComputed(series.newest, () => pack(series))]
 }
 
 /** If the tracks of all offers do not fit into an answer, the last ones go without. */
