@@ -136,7 +136,7 @@ services:
         condition: service_healthy
 
   prometheus:
-    image: prom/prometheus:v2.55.1
+    image: prom/prometheus:v3.17.1
     profiles: [monitoring]
     networks: [validators, outside]
     ports: ['127.0.0.1:9090:9090']
@@ -144,7 +144,7 @@ services:
       - ./bootstrap/monitoring:/etc/prometheus:ro
       - prometheus:/prometheus
   grafana:
-    image: grafana/grafana:11.3.0
+    image: grafana/grafana:13.2.3
     profiles: [monitoring]
     networks: [validators]
     ports: ['127.0.0.1:3000:3000']
