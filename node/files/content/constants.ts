@@ -32,3 +32,5 @@ export const CANCEL_TIMEOUT_MS = 5_000
 export const ASK_CHECK_MS = 500
 /** A block that nobody sent in this time is reported as not found. */
 export const BLOCK_TIMEOUT_MS = 30_000
+/** The earlier trees that one add may build on. Their CIDs travel in its URL. */
+export const MAX_BASES = 64

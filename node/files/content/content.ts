@@ -291,8 +291,13 @@ class ContentService implements Content {
   }
 
   async resolve(path: string, signal: AbortSignal): Promise<CID> {
+    return (await this.open(path, signal)).cid
+  }
+
+  async open(path: string, signal: AbortSignal, sending?: Sending): ReturnType<Content['open']> {
     try {
-      return (await this.#resolve(path, signal)).cid
+      const { cid, tree } = await this.#resolve(path, signal, sending)
+      return { cid, ...tree }
     } catch (error) {
       throw inOurCodes(signal, error)
     }

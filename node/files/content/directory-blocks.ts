@@ -6,8 +6,10 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { withAttributes } from './attributes.ts'
+import { Entries, type DirectoryReader } from './directory-reader.ts'
 import { USUAL_LAYOUT, type Layout } from './layout.ts'
 import type { BlockSink, FileAttributes } from './types.ts'
+import type { DirectoryLink } from './unixfs-node.ts'
 
 /** A larger directory is sharded. The layout says what is measured. */
 const MAX_FLAT_BYTES = 262_144
@@ -59,40 +61,113 @@ export async function storeDirectory(
     if (size <= MAX_FLAT_BYTES) return store(block, links, sink)
   }
   const hashed: Hashed[] = []
-  for (const [name, packed] of entries)
-    hashed.push({ name, packed, hash: keyOf(await murmur364.encode(Buffer.from(name))) })
-  return storeShard(hashed, 0, sink, attributes)
+  for (const [name, packed] of entries) hashed.push(await withHash(name, packed))
+  return storePlaces(await placesOf(hashed, 0, sink), sink, attributes)
+}
+
+/**
+ * Stores what `storeDirectory` would for the entries of `base` with these changes, in which null removes an entry. Of a
+ * directory that stays sharded, only the parts on the way to a change are written.
+ */
+export async function patchDirectory(
+  base: CID,
+  changes: ReadonlyMap<string, Packed | null>,
+  reader: DirectoryReader,
+  blocks: BlockSink,
+  layout: Layout,
+  attributes: FileAttributes,
+): Promise<Stored> {
+  const node = await reader.node(base)
+  const known = new Entries(node)
+  const removals = changes.values().reduce((count, packed) => count + Number(packed === null), 0)
+  // Each part holds at least two entries.
+  const staysSharded = (): boolean =>
+    node.type === 'shard' &&
+    node.fanout === FANOUT &&
+    (known.links.size + 2 * known.parts.size - removals) * MIN_LINK_BYTES > MAX_FLAT_BYTES
+  while (known.parts.size > 0 && !staysSharded()) await known.readLevel(reader.options, staysSharded)
+  if (staysSharded()) {
+    const hashed: Hashed<Packed | null>[] = []
+    for (const [name, packed] of changes) hashed.push(await withHash(name, packed))
+    const sink = { blocks, cidVersion: layout.cidVersion }
+    return storePlaces(await patchedPlaces(base, hashed, 0, reader, sink), sink, attributes)
+  }
+  const entries = new Map(known.links.entries().map(([name, link]) => [name, packLink(link)]))
+  for (const [name, packed] of changes)
+    if (packed === null) entries.delete(name)
+    else entries.set(name, packed)
+  return storeDirectory(entries, blocks, layout, attributes)
+}
+
+const packLink = ({ cid, dagSize = 0 }: DirectoryLink): Packed => pack({ cid, size: dagSize })
+
+async function patchedPlaces(
+  part: CID,
+  changes: readonly Hashed<Packed | null>[],
+  depth: number,
+  reader: DirectoryReader,
+  sink: Target,
+): Promise<Places> {
+  const node = await reader.node(part)
+  const links = new Map(
+    node.type === 'shard' ? node.links.map((link) => [Number(`0x${link.name.slice(0, 2)}`), link]) : [],
+  )
+  const places: Places = new Map()
+  for (const [place, link] of links) places.set(place, { name: link.name.slice(2), packed: packLink(link) })
+  for (const [place, same] of Map.groupBy(changes, ({ hash }) => hash.charCodeAt(depth))) {
+    const old = places.get(place)
+    let below: Places
+    if (old?.name === '') below = await patchedPlaces(links.get(place)!.cid, same, depth + 1, reader, sink)
+    else {
+      const entries = same.filter((change): change is Hashed => change.packed !== null)
+      if (old && !same.some(({ name }) => name === old.name)) entries.push(await withHash(old.name, old.packed))
+      below = await placesOf(entries, entries.length > 1 ? depth + 1 : depth, sink)
+    }
+    const [first] = below.values()
+    if (first === undefined) places.delete(place)
+    // A part with a single entry gives way to that entry.
+    else if (below.size === 1 && first.name !== '') places.set(place, first)
+    else places.set(place, { name: '', packed: pack(await storePlaces(below, sink)) })
+  }
+  return places
 }
 
 type Target = { blocks: BlockSink } & Pick<Layout, 'cidVersion'>
 
-interface Hashed {
+/** What stands at each place of one block of a table. A further part has the empty name. */
+type Places = Map<number, { name: string; packed: Packed }>
+
+interface Hashed<Value = Packed> {
   name: string
-  packed: Packed
+  packed: Value
   /** Each character is a byte, and picks the place at one depth. */
   hash: string
 }
 
-async function storeShard(
-  entries: readonly Hashed[],
-  depth: number,
-  sink: Target,
-  attributes?: FileAttributes,
-): Promise<Stored> {
-  if (depth === entries[0]!.hash.length) {
+async function withHash<Value>(name: string, packed: Value): Promise<Hashed<Value>> {
+  return { name, packed, hash: keyOf(await murmur364.encode(Buffer.from(name))) }
+}
+
+async function placesOf(entries: readonly Hashed[], depth: number, sink: Target): Promise<Places> {
+  if (depth === entries[0]?.hash.length) {
     const names = entries.slice(0, 2).map(({ name }) => JSON.stringify(name))
     throw new CodedError('E_INVALID_INPUT', `${names.join(' and ')} have the same hash in a sharded directory`, {
       hint: 'rename one of them',
     })
   }
+  const places: Places = new Map()
+  for (const [place, same] of Map.groupBy(entries, ({ hash }) => hash.charCodeAt(depth))) {
+    if (same.length === 1) places.set(place, same[0]!)
+    else places.set(place, { name: '', packed: pack(await storePlaces(await placesOf(same, depth + 1, sink), sink)) })
+  }
+  return places
+}
+
+async function storePlaces(places: Places, sink: Target, attributes?: FileAttributes): Promise<Stored> {
   const links: dagPb.PBLink[] = []
   const taken = new Uint8Array(FANOUT / 8)
-  for (const [place, same] of Map.groupBy(entries, ({ hash }) => hash.charCodeAt(depth))) {
-    const prefix = place.toString(16).toUpperCase().padStart(2, '0')
-    const { name, packed } = same[0]!
-    links.push(
-      same.length === 1 ? linkTo(prefix + name, packed) : linkTo(prefix, pack(await storeShard(same, depth + 1, sink))),
-    )
+  for (const [place, { name, packed }] of places) {
+    links.push(linkTo(place.toString(16).toUpperCase().padStart(2, '0') + name, packed))
     taken[taken.length - 1 - (place >> 3)]! |= 1 << (place & 7)
   }
   // The bit field is a big-endian number without leading zeros.

@@ -34,7 +34,15 @@ export const content = defineFeature({
   secretStores: ['helia'],
   errors: ERRORS,
   routes: () => import('./routes.ts'),
-  routePaths: ['/api/v1/cat$', '/api/v1/get$', '/api/v1/ls$', '/api/v1/stat$', '/api/v1/repo'],
+  routePaths: [
+    '/api/v1/cat$',
+    '/api/v1/get$',
+    '/api/v1/ls$',
+    '/api/v1/stat$',
+    '/api/v1/diff$',
+    '/api/v1/tree',
+    '/api/v1/repo',
+  ],
   service: () => import('./handlers.ts'),
   limits: {
     actions: { 'content.add': {}, 'content.read': {} },

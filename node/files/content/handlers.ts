@@ -10,6 +10,8 @@ import type { WalkEntry } from './types.ts'
 
 const DAY_MS = 86_400_000
 
+const trees = () => import('./tree-handlers.ts')
+
 /** What a node answers about content, and about its block store. */
 export function create(node: NodeContext): RunningFeature {
   const { content, repo } = node.operations
@@ -22,12 +24,19 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.readContent, ({ params: { path, ...range }, signal, isForSending }) =>
         content.cat(path, { ...range, isForSending }, signal),
       ),
-      serve(route.getContent, ({ params: { path, car, name }, signal, isForSending }) => {
+      serve(route.getContent, ({ params: { path, car, name, cids = false }, signal, isForSending }) => {
         if (car) return { type: CAR_TYPE, chunks: content.car(path, signal, { isForSending }) }
         const entries = asTarEntries(content.walk(path, signal, { isForSending }), path, name)
-        return { type: TAR_TYPE, chunks: writeTar(entries, { isPrivate: true }) }
+        return { type: TAR_TYPE, chunks: writeTar(entries, { isPrivate: true, hasCids: cids }) }
       }),
-      serve(route.listDirectory, ({ params, signal }) => content.ls(params.path, signal)),
+      serve(route.listDirectory, async (call) =>
+        call.params.recursive
+          ? (await trees()).listRecursively(node.content, call)
+          : content.ls(call.params.path, call.signal),
+      ),
+      serve(route.diffContent, async (call) => (await trees()).diff(node.content, call)),
+      serve(route.listTree, async (call) => (await trees()).listTree(node.content, call)),
+      serve(route.getFiles, async (call) => (await trees()).getFiles(node.content, call)),
       serve(route.statContent, ({ params: { path, ...options }, signal }) => content.stat(path, signal, options)),
       serve(route.showRepo, async () => ({
         ...(await repo.stat()),

@@ -1,10 +1,10 @@
 import { z } from 'zod'
+import { isCid } from '../../../protocols/shared/content-path.ts'
 import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../../base/http/route.ts'
 import { lineOfText, nothing, cidPath as path, stale } from '../../base/http/shapes.ts'
-import { gcRow, lsRow, repoStatDocument, statDocument, verifyRow } from './schemas.ts'
+import { diffRow, gcRow, lsRow, repoStatDocument, statDocument, treeRow, verifyRow } from './schemas.ts'
 import { FOR_OWNERS } from '../../base/http/peer-route.ts'
 
-const onePath = z.strictObject({ path, stale })
 const byteCount = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER)
 
 export const readContent = defineRoute({
@@ -34,6 +34,7 @@ export const getContent = defineRoute({
       .regex(/^(?!\.\.?$)[^/\\]+$/, 'give the name of one file or directory')
       .exactOptional()
       .describe('The name of the root in the tar archive; the default is the end of the path'),
+    cids: z.boolean().exactOptional().describe('Give each entry’s CID in a pax comment'),
     stale,
   }),
   answers: { bytes: [TAR_TYPE, CAR_TYPE] },
@@ -47,8 +48,61 @@ export const listDirectory = defineRoute({
   resources: ({ path }) => [path],
   waitsFor: 'a node that has this content',
   summary: 'What a directory holds.',
-  params: onePath,
+  params: z.strictObject({
+    path,
+    recursive: z.boolean().exactOptional().describe('List the whole tree; each `name` is then a path'),
+    stale,
+  }),
   answers: { rows: lsRow },
+})
+
+export const diffContent = defineRoute({
+  method: 'GET',
+  path: '/api/v1/diff',
+  policy: 'read',
+  action: 'content.read',
+  resources: ({ from, to }) => [from, to],
+  waitsFor: 'the node to compare the two versions',
+  summary: 'Lists what was added, changed, removed and renamed between two trees or files.',
+  params: z.strictObject({ from: path, to: path, stale }),
+  answers: { rows: diffRow },
+})
+
+export const listTree = defineRoute({
+  method: 'GET',
+  path: '/api/v1/tree',
+  policy: 'read',
+  action: 'content.read',
+  resources: ({ path }) => [path],
+  waitsFor: 'a node that has this content',
+  summary: 'Lists a tree for a program that keeps a copy of it, each directory before its entries.',
+  params: z.strictObject({
+    path,
+    since: z
+      .string()
+      .max(255)
+      .refine(isCid, 'give a CID')
+      .exactOptional()
+      .describe('Leave out what is the same in this tree, as far as the node has it and the caller may read it'),
+    stale,
+  }),
+  answers: { rows: treeRow },
+})
+
+export const getFiles = defineRoute({
+  method: 'POST',
+  path: '/api/v1/tree/files',
+  policy: 'read',
+  action: 'content.read',
+  resources: ({ path }) => [path],
+  waitsFor: 'a node that has this content',
+  summary: 'Returns some files of a tree as a tar archive, in the given order, with each CID in a pax comment.',
+  params: z.strictObject({
+    path,
+    files: z.array(z.string()).describe('Paths below the root, as `/api/v1/tree` lists them'),
+    stale,
+  }),
+  answers: { bytes: [TAR_TYPE] },
 })
 
 export const statContent = defineRoute({

@@ -31,6 +31,42 @@ export const lsRow = z
   .meta({ id: 'LsRow' })
 export type LsRow = z.output<typeof lsRow>
 
+export const treeEntry = z
+  .object({
+    type: lsRow.shape.type,
+    cid: z.string().exactOptional().describe('Absent only for an entry of a local directory'),
+    size: bytes,
+    link: z.string().exactOptional().describe('Where a symbolic link leads'),
+    ...attributes,
+  })
+  .meta({ id: 'TreeEntry' })
+export type TreeEntry = z.output<typeof treeEntry>
+
+const pathInTree = z.string().describe('The path below the root, which itself has the empty path')
+
+export const diffRow = z
+  .object({
+    change: z.enum(['added', 'changed', 'removed', 'renamed']),
+    path: pathInTree,
+    from: z.string().exactOptional().describe('The earlier path of a renamed file'),
+    before: treeEntry.exactOptional(),
+    after: treeEntry.exactOptional(),
+  })
+  .meta({ id: 'DiffRow' })
+export type DiffRow = z.output<typeof diffRow>
+
+/** A path whose entry differs between two trees. */
+export type Change = Pick<DiffRow, 'path' | 'before' | 'after'>
+
+export const treeRow = z
+  .object({
+    path: pathInTree,
+    entry: treeEntry.exactOptional().describe('Absent if the path was removed, with all that lay below it'),
+    isPartial: z.boolean().exactOptional().describe('The entries of this directory that have no row are as in `since`'),
+  })
+  .meta({ id: 'TreeRow' })
+export type TreeRow = z.output<typeof treeRow>
+
 export const statDocument = z
   .object({
     cid: z.string(),

@@ -112,6 +112,8 @@ export interface Content extends Service, ContentOperations {
   yieldRoom(content: YieldingContent): void
   /** CID of `CID[/path]`; what is on the way is fetched. */
   resolve(path: string, signal: AbortSignal): Promise<CID>
+  /** As `resolve`, with the means to read what lies below. */
+  open(path: string, signal: AbortSignal, options?: Sending): Promise<{ cid: CID; get: GetBlock; signal: AbortSignal }>
   /** As `fetching`, from peers whose multiaddresses are given before all others; they are dialled. */
   fetch(origins: readonly string[], options?: OriginOptions): GetBlock
   listBlocks(signal: AbortSignal): AsyncIterable<Pair>
@@ -167,9 +169,15 @@ export interface AddEntry extends FileAttributes {
   content?: AsyncIterable<Uint8Array>
   /** Where a symbolic link leads. */
   link?: string
+  /** With `bases`: this directory begins with the entries of that one, which is a base or lies at this place in one. */
+  cid?: string
+  /** With `bases`: the path is taken out of its directory. */
+  isRemoved?: true
 }
 
 export interface AddOptions {
+  /** The earlier trees that entries may build on. The caller must have checked them with `onBases`. */
+  bases?: readonly string[]
   wrapWithDirectory: boolean
   /** The default is the profile unixfs-v1-2025. */
   layout?: Layout

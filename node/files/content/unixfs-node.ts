@@ -24,6 +24,8 @@ export interface FileLink {
 export interface DirectoryLink {
   cid: CID
   name: string
+  /** The bytes of all blocks below the link, as the directory states them. */
+  dagSize: number | undefined
 }
 
 export type UnixFsNode = Shape & { attributes?: FileAttributes }
@@ -128,7 +130,7 @@ function directoryLinks({ Links }: dagPb.PBNode, block: Uint8Array): DirectoryLi
   const bytes = Buffer.from(block.buffer, block.byteOffset, block.byteLength)
   const isExact = !bytes.includes(BOM) && !Links.some(({ Name }) => Name?.includes(REPLACEMENT))
   const names = isExact ? [] : fieldsIn(block, LINKS).map((link) => decodeName(fieldsIn(link, NAME)[0] ?? Buffer.of()))
-  return Links.map((link, at) => ({ cid: link.Hash, name: names[at] ?? link.Name ?? '' }))
+  return Links.map((link, at) => ({ cid: link.Hash, name: names[at] ?? link.Name ?? '', dagSize: link.Tsize }))
 }
 
 /** Names in a table of `fanout` places begin with the place in hex: 2 digits for 256. */

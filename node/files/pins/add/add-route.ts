@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { addRow } from '../../content/index.ts'
+import { addRow, MAX_BASES } from '../../content/index.ts'
 import { ALL_RESOURCES } from '../../../base/http/rights.ts'
 import { BYTES_TYPE, CAR_TYPE, defineRoute, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE } from '../../../base/http/route.ts'
 import { markRights } from '../marks/mark-rights.ts'
@@ -42,6 +42,11 @@ export const addContent = defineRoute({
       chunker: z.string().max(64).exactOptional().describe('size-BYTES'),
       preserveMode: z.boolean().exactOptional().describe('Store the modes of a tree'),
       preserveMtime: z.boolean().exactOptional().describe('Store its times of modification'),
+      bases: z
+        .array(z.string().max(255))
+        .max(MAX_BASES)
+        .exactOptional()
+        .describe('The CIDs of earlier trees, of which the tar archive has only the changes'),
       ...addPinParams,
     })
     .refine(...replicationOrder),

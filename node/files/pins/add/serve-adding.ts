@@ -2,7 +2,15 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import { mediaTypeOf } from '../../../base/http/media-type.ts'
 import { CAR_TYPE, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE, type ParamsOf } from '../../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../../base/http/serve.ts'
-import { readHandedFile, kuboLayout, readMultipart, cleanPath, readTar, type AddEntry } from '../../content/index.ts'
+import {
+  onBases,
+  readHandedFile,
+  kuboLayout,
+  readMultipart,
+  cleanPath,
+  readTar,
+  type AddEntry,
+} from '../../content/index.ts'
 import { outsideIpfs } from '../optional.ts'
 import type { PinOptions } from '../schemas.ts'
 import type { PinningAddOptions } from '../types.ts'
@@ -12,7 +20,8 @@ import { addContent } from './add-route.ts'
 /** Reads what `add` has sent, stores it and pins it. */
 export function serveAdding(node: NodeContext): Handler {
   return serve(addContent, (call) => {
-    const add = () => node.operations.content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
+    const store = () => node.operations.content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
+    const add = () => (call.params.bases ? onBases(node.content, call, store) : store())
     const { public: isPublic, share, sharedName, with: keepers } = call.params
     const rows = isPublic || share || sharedName || keepers ? addOpenly(node, call, add) : add()
     return call.params.pin === undefined ? withoutPins(rows) : rows
@@ -46,6 +55,7 @@ function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptio
   const {
     cidVersion,
     rawLeaves,
+    bases,
     chunker,
     preserveMode,
     preserveMtime,
@@ -67,6 +77,7 @@ function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptio
     ...(notesNames && { notesNames }),
     wrapWithDirectory: wrap,
     ...(layout && { layout }),
+    ...(bases && { bases }),
     ...(isOf(call, CAR_TYPE) && archive),
   }
   if (!pin) return added
