@@ -29,7 +29,7 @@ export interface RunningNode {
    */
   helia(options?: HeliaOptions): Promise<NodeHelia>
   /** The routes and events within the process. @internal */
-  readonly local: Pick<NodeContext, 'api' | 'events'>
+  readonly local: Pick<NodeContext, 'api' | 'events' | 'paths'>
   /** Runs the node's background work. */
   readonly scheduler: Pick<Scheduler, 'schedule'>
   /** Stops the services in the reverse of their start order. It is safe to call this more than once. */

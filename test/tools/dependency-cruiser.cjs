@@ -14,7 +14,7 @@ const never = (name, from, to, comment) => ({
 const SHARED = {
   base: [],
   mesh: ['network', 'membership', 'cell', 'time', 'calls', 'chain'],
-  files: ['content', 'pins', 'names', 'shared-content', 'hosting', 'ipfs', 'gateway', 'kubo'],
+  files: ['content', 'trees', 'pins', 'names', 'shared-content', 'hosting', 'ipfs', 'gateway', 'kubo'],
   state: ['schemas', 'tokens', 'kv'],
   sensing: ['phase', 'inputs', 'clocks', 'coherence', 'signals', 'readings'],
   records: ['journal'],
@@ -31,7 +31,7 @@ const ASSEMBLIES = '^node/app/(start|library|page/browser)/'
 const CORE = [
   'base/[^/]+',
   'mesh/(calls|cell|chain|membership|network|shares|time|time-api)',
-  'files/(content|names|pins|read|shared-content)',
+  'files/(content|names|pins|read|shared-content|trees)',
   'sensing/(clocks|coherence|inputs|phase|signals)',
   'records/(journal|witness)',
   'ops/(admin|query|status|tasks)',

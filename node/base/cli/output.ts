@@ -6,6 +6,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { syncDirectory } from '../storage/files.ts'
 import { isMissing } from '../storage/storage-error.ts'
 import type { Io } from './io.ts'
+import { clearLeftovers, temporaryPrefix } from './leftovers.ts'
 import { ENDING_SIGNALS } from './termination.ts'
 import { rename } from '../system/files.ts'
 import { dieOf } from '../system/signals.ts'
@@ -64,7 +65,8 @@ export function isStdout(target: string): boolean {
 
 /**
  * Makes a new file or directory. It is filled under another name first, so whatever stands at `target` is complete.
- * The unfinished work is removed after an error, and also when a signal ends the process.
+ * The unfinished work is removed after an error, and also when a signal ends the process. After SIGKILL, the next
+ * command that writes beside it removes it.
  *
  * @param fill - writes to the path that it is given, which does not exist yet
  * @throws {CodedError} E_EXISTS; E_USAGE for `-`, since a directory cannot go to standard output
@@ -81,6 +83,7 @@ export async function createWhole(
   if (target === '') throw new CodedError('E_USAGE', 'the name of the output is empty', { hint: 'name a file' })
   if (!replaces) await refuseExisting(target)
   const final = replaces ? await realpath(target).catch(() => target) : target
+  await clearLeftovers(dirname(resolve(final)))
   const temporary = createTemporary(dirname(resolve(final)))
   try {
     const place = join(temporary.path, 'content')
@@ -134,7 +137,7 @@ export function createTemporary(parent: string): { path: string; remove(): Promi
   process.on('exit', removeNow)
   for (const signal of ENDING_SIGNALS) process.prependListener(signal, onSignal)
   try {
-    const made = (path = mkdtempSync(join(parent, '.kairos-get-')))
+    const made = (path = mkdtempSync(join(parent, temporaryPrefix())))
     return { path: made, remove: () => rm(made, REMOVAL).finally(release) }
   } catch (error) {
     release()

@@ -18,6 +18,16 @@ export async function findWriters(paths: readonly string[]): Promise<Map<string,
   return IS_MAC ? findWithLsof(paths, '/usr/sbin/lsof') : new Map()
 }
 
+const processIds = (): string[] => orUndefined(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name)) ?? []
+
+const mapsOf = (pid: string): Iterable<RegExpExecArray> =>
+  (orUndefined(() => readFileSync(`/proc/${pid}/maps`, 'utf8')) ?? '').matchAll(SHARED_WRITABLE_MAP)
+
+/** Returns the inodes of the files that programs write through memory, which changes no time. Only Linux tells them. */
+export function findMappedInodes(): Set<number> {
+  return new Set((IS_LINUX ? processIds() : []).flatMap((pid) => Array.from(mapsOf(pid), ([, inode]) => Number(inode))))
+}
+
 /** A container sees a file under another directory, so only the name and the inode are compared. */
 async function findInProc(paths: readonly string[]): Promise<Map<string, string>> {
   const byName = Map.groupBy(paths, (path) => basename(path))
@@ -28,7 +38,7 @@ async function findInProc(paths: readonly string[]): Promise<Map<string, string>
         found.set(path, orUndefined(() => readFileSync(`/proc/${pid}/comm`, 'utf8').trim()) || 'a program')
   }
   let turnMs = performance.now()
-  for (const pid of orUndefined(() => readdirSync('/proc'))?.filter((name) => /^\d+$/.test(name)) ?? []) {
+  for (const pid of processIds()) {
     const descriptors = orUndefined(() => readdirSync(`/proc/${pid}/fd`))
     if (descriptors === undefined) continue
     for (const link of descriptors.map((name) => `/proc/${pid}/fd/${name}`))
@@ -37,9 +47,7 @@ async function findInProc(paths: readonly string[]): Promise<Map<string, string>
         const open = (lstatSync(link).mode & 0o200) === 0 ? undefined : statSync(link)
         return open?.dev === dev && open.ino === ino
       })
-    const maps = orUndefined(() => readFileSync(`/proc/${pid}/maps`, 'utf8')) ?? ''
-    for (const [, inode, target] of maps.matchAll(SHARED_WRITABLE_MAP))
-      note(pid, target!, ({ ino }) => ino === Number(inode))
+    for (const [, inode, target] of mapsOf(pid)) note(pid, target!, ({ ino }) => ino === Number(inode))
     if (performance.now() - turnMs < TURN_MS) continue
     await setImmediate()
     turnMs = performance.now()

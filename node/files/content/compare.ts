@@ -5,7 +5,7 @@ import { Entries, isDirectoryNode, type DirectoryNode } from './directory-reader
 import type { Change, TreeEntry } from './schemas.ts'
 import { checkDepth } from './tree-depth.ts'
 import type { TreeOptions } from './tree.ts'
-import { decodeNode, type DirectoryLink } from './unixfs-node.ts'
+import { decodeNode } from './unixfs-node.ts'
 
 /** The entries of one directory whose blocks are read at once. */
 const AT_ONCE = 64
@@ -26,7 +26,7 @@ export interface Comparison {
   isPatch?: boolean
 }
 
-type Link = Pick<DirectoryLink, 'cid' | 'dagSize'>
+type Link = { cid: CID; dagSize?: number | undefined }
 type Pair = [path: string, before: Link | undefined, after: Link | undefined]
 
 interface Seen {

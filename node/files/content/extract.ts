@@ -1,96 +1,116 @@
-import { createWriteStream, mkdirSync, writeFileSync } from 'node:fs'
-import { chmod, mkdir, symlink } from 'node:fs/promises'
-import { sep } from 'node:path'
-import { pipeline } from 'node:stream/promises'
+import { mkdirSync, renameSync, symlinkSync } from 'node:fs'
+import { readdir, realpath } from 'node:fs/promises'
+import { join, sep } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { createWhole } from '../../base/cli/output.ts'
-import { TimeSetter } from '../../base/system/times.ts'
-import { encodeName } from './file-names.ts'
+import { clearLeftovers, isTemporaryName } from '../../base/cli/leftovers.ts'
+import { createTemporary, createWhole, refuseExisting } from '../../base/cli/output.ts'
+import { decodeName, encodeName } from './file-names.ts'
+import { LocalTree, parentOf } from './local-tree.ts'
+import { restoreAttributes, type Restored } from './restore-attributes.ts'
 import { readTar } from './tar/read.ts'
-import { shareEventLoop, SMALL_FILE_BYTES } from './turns.ts'
-import type { FileAttributes } from './types.ts'
+import type { TarEntry } from './tar/write.ts'
+import { shareEventLoop } from './turns.ts'
+import { writeSparse } from './write-file.ts'
 
-/** Content may come from anybody, so the setuid and setgid bits are not restored. */
-const RESTORED_BITS = 0o1777
-
-/** A path below the first entry of the archive; empty for that entry itself. */
-type RelativePath = string
+export interface ExtractOptions {
+  /** A command may block for small files, which is several times faster. */
+  mayBlock?: boolean
+  /** An entry without a stored mode may have been private, so only its owner gets access. */
+  isPrivate?: boolean
+  /** What to do about a target that exists. */
+  hint?: string
+  onEntry?(below: string, entry: Omit<TarEntry, 'path' | 'content'>): void
+  /** Called when all files are written, before anybody else can see them. */
+  onUnpacked?(tree: LocalTree): Promise<void>
+}
 
 /**
- * Unpacks an archive whose entries all lie under its first one, which becomes `target`.
+ * Unpacks an archive whose entries all lie under its first one, which becomes `target`. A directory may also fill one that
+ * is empty, such as a mount point.
  *
- * @param options.mayBlock - a command may block for small files, which is several times faster
- * @param options.isPrivate - an entry without a stored mode may have been private, so only its owner gets access
  * @throws {CodedError} E_EXISTS; E_TAR for an entry that lies elsewhere
  */
 export async function extractTar(
   archive: AsyncIterable<Uint8Array>,
   target: string,
-  { mayBlock = false, isPrivate = false } = {},
+  options: ExtractOptions = {},
 ): Promise<void> {
-  const directories: [RelativePath, FileAttributes][] = []
-  await createWhole(target, (place) => unpack(archive, place, directories, { mayBlock, isPrivate }))
-  const times = new TimeSetter()
-  for (const [below, { mtime }] of directories) await times.set(encodeName(target + below), mtime)
-  await times.finish()
-  // A read-only directory can be neither filled, moved nor cleaned up, so directories come last, the deepest first.
-  for (const [below, { mode }] of directories.toReversed()) await restoreMode(encodeName(target + below), mode)
+  const directories: Restored[] = []
+  if (!(await isEmptyDirectory(target))) {
+    await refuseExisting(target, options.hint)
+    await createWhole(target, (place) => unpack(archive, place, directories, options))
+  } else {
+    const temporary = createTemporary(target)
+    try {
+      const place = join(temporary.path, 'content')
+      await unpack(archive, place, directories, options, () => refuseExisting(target, `name a file in it with -o`))
+      if (!(await isEmptyDirectory(target))) await refuseExisting(target, options.hint)
+      using from = new LocalTree(place)
+      using to = new LocalTree(target)
+      for (const name of await readdir(place, 'buffer')) renameSync(from.at(decodeName(name)), to.at(decodeName(name)))
+    } finally {
+      await temporary.remove()
+    }
+  }
+  // A read-only directory can be neither filled, moved nor cleaned up, so directories come last.
+  using tree = new LocalTree(directories.length === 0 ? target : await realpath(target))
+  await restoreAttributes(tree, directories)
+}
+
+/** A new file system has a directory `lost+found`. What a killed command has left is removed. */
+async function isEmptyDirectory(path: string): Promise<boolean> {
+  const names = await readdir(path).catch(() => undefined)
+  if (names?.every((name) => name === 'lost+found' || isTemporaryName(name)) !== true) return false
+  await clearLeftovers(path)
+  return true
+}
+
+/** @throws {CodedError} E_PATH_UNSAFE */
+export function checkSeparator(path: string): void {
+  if (sep === '\\' && path.includes(sep))
+    throw new CodedError('E_PATH_UNSAFE', `${path} contains a backslash, which this system does not allow in names`)
 }
 
 async function unpack(
   archive: AsyncIterable<Uint8Array>,
   place: string,
-  directories: [RelativePath, FileAttributes][],
-  { mayBlock, isPrivate }: { mayBlock: boolean; isPrivate: boolean },
+  directories: Restored[],
+  { mayBlock = false, isPrivate, onEntry, onUnpacked }: ExtractOptions,
+  onFile?: () => Promise<void>,
 ): Promise<void> {
+  using tree = new LocalTree(place)
   const allowed = isPrivate ? 0o700 : 0o777
-  const mode = allowed & 0o666
   const yieldTurn = shareEventLoop()
   let root: string | undefined
-  const times = new TimeSetter()
-  const made = new Set<RelativePath>()
-  const links: [path: Buffer, link: string, attributes: FileAttributes][] = []
-  for await (const { path, type, content = [], link, size, ...attributes } of readTar(archive)) {
+  const made = new Set<string>()
+  const [links, others]: [Restored[], Restored[]] = [[], []]
+  for await (const { path, content, ...entry } of readTar(archive, false, Infinity)) {
     await yieldTurn()
     root ??= path
     if (path !== root && !path.startsWith(`${root}/`))
       throw new CodedError('E_TAR', `the entry ${path} is not under ${root}`)
-    const below = path.slice(root.length)
-    if (sep === '\\' && below.includes(sep))
-      throw new CodedError('E_PATH_UNSAFE', `${path} contains a backslash, which this system does not allow in names`)
+    const below = path.slice(root.length + 1)
+    checkSeparator(below)
+    if (below === '' && entry.type !== 'directory') await onFile?.()
     // A link below another link would be made wherever that one leads.
-    if (below !== '' && !made.has(below.slice(0, below.lastIndexOf('/'))))
+    if (below !== '' && !made.has(parentOf(below)))
       throw new CodedError(
         'E_TAR',
         `the entry ${path} comes before its directory in the archive, or that directory is missing`,
       )
     // readTar gives no path with `..`, and all that is under `place` was made here; links come last, so none is followed.
-    const file = encodeName(place + below)
-    if (link !== undefined) links.push([file, link, attributes])
-    else if (type === 'directory') {
+    if (entry.link !== undefined) links.push([below, entry])
+    else if (entry.type === 'directory') {
       // A private directory is private from the start.
-      await (mayBlock ? mkdirSync : mkdir)(file, { mode: ((attributes.mode ?? allowed) & 0o777) | 0o700 })
+      mkdirSync(tree.at(below), { mode: ((entry.mode ?? allowed) & 0o777) | 0o700 })
       made.add(below)
-      if (Object.keys(attributes).length > 0) directories.push([below, attributes])
-    } else {
-      if (mayBlock && size <= SMALL_FILE_BYTES) {
-        const chunks: Uint8Array[] = []
-        for await (const chunk of content) chunks.push(chunk)
-        writeFileSync(file, chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks), { flag: 'wx', mode })
-      } else await pipeline(content, createWriteStream(file, { flags: 'wx', mode }))
-      await times.set(file, attributes.mtime)
-      await restoreMode(file, attributes.mode)
-    }
+    } else await writeSparse(tree.at(below), { size: entry.size, content }, allowed & 0o666, mayBlock)
+    if ((entry.mode ?? entry.mtime) !== undefined)
+      (entry.type === 'directory' ? directories : others).push([below, entry])
+    onEntry?.(below, entry)
   }
-  for (const [file, link, { mtime }] of links) {
-    await symlink(encodeName(link), file)
-    // A link has no mode of its own: chmod would change what it leads to.
-    await times.set(file, mtime)
-  }
-  await times.finish()
   if (root === undefined) throw new CodedError('E_TAR', 'the archive is empty')
-}
-
-async function restoreMode(file: Buffer, mode: number | undefined): Promise<void> {
-  if (mode !== undefined) await chmod(file, mode & RESTORED_BITS)
+  for (const [below, { link }] of links) symlinkSync(encodeName(link!), tree.at(below))
+  await restoreAttributes(tree, others)
+  await onUnpacked?.(tree)
 }

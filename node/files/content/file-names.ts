@@ -42,8 +42,8 @@ export function bytesOfName(name: string): Uint8Array {
  * @throws {CodedError} E_NAME_ENCODING
  */
 export function checkEncoding(path: string, link = ''): void {
-  if (!path.isWellFormed()) throw notUtf8(`the name of ${shown(path)}`)
-  if (!link.isWellFormed()) throw notUtf8(`the target of the link ${path}, ${shown(link)},`)
+  if (!path.isWellFormed()) throw notUtf8(`the name of ${shownName(path)}`)
+  if (!link.isWellFormed()) throw notUtf8(`the target of the link ${path}, ${shownName(link)},`)
 }
 
 export function notUtf8(what: string): CodedError {
@@ -52,6 +52,6 @@ export function notUtf8(what: string): CodedError {
   })
 }
 
-function shown(name: string): string {
+export function shownName(name: string): string {
   return name.replace(new RegExp(ESCAPED, 'gu'), (byte) => `\\x${(byte.charCodeAt(0) - ESCAPE).toString(16)}`)
 }

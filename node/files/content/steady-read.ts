@@ -1,62 +1,102 @@
-import { closeSync, constants, fstatSync, openSync, readSync, type Stats } from 'node:fs'
-import { open, type FileHandle } from 'node:fs/promises'
+import { closeSync, constants, fstatSync, openSync, read, readSync, type Stats } from 'node:fs'
+import { promisify } from 'node:util'
 import { crc32 } from 'node:zlib'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { countBuffers } from '../../base/host/heap.ts'
+import { attributesOf } from './scan.ts'
 import { SMALL_FILE_BYTES } from './turns.ts'
+import type { FileAttributes } from './types.ts'
 
 const CHUNK_BYTES = 1_048_576
+/** A small file that changes while it is read gets this many attempts. */
+const ATTEMPTS = 5
+const readAt = promisify(read)
+
+export interface OpenFile {
+  size: number
+  content: AsyncIterable<Uint8Array>
+  /** As they were before the first byte was read. */
+  stats?: Stats
+  attributes: FileAttributes
+  close(): void | Promise<void>
+}
+
+interface OpenOptions {
+  /** For messages. */
+  path: string
+  /** Whether the file may be a link. */
+  follows: boolean
+  hasAttributes?: boolean | undefined
+  warn(text: string): void
+}
 
 /**
- * Yields a file up to the size that was listed. If the file was touched meanwhile, it is read again, and the last chunk
+ * Opens a file as it is now, so that it can be read to its end even if it is deleted meanwhile. It blocks to read a small one.
+ * Something else that has taken the file's place counts as its absence.
+ *
+ * @returns undefined for a file that states a size of 0 although it has content, as those of /proc do
+ */
+export function openSteadily(file: string | Buffer, options: OpenOptions): OpenFile | undefined {
+  const { path, follows, hasAttributes, warn } = options
+  const gone = (): Error =>
+    Object.assign(new Error(`ENOENT: it is no longer a file, ${path}`), { code: 'ENOENT', path })
+  let fd: number
+  try {
+    fd = openSync(file, constants.O_RDONLY | constants.O_NONBLOCK | (follows ? 0 : constants.O_NOFOLLOW))
+  } catch (error) {
+    throw /^(ELOOP|ENXIO)$/.test(codeOf(error)) ? gone() : error
+  }
+  let isKept = false
+  try {
+    for (let attempt = 1; ; attempt++) {
+      const stats = fstatSync(fd)
+      if (!stats.isFile()) throw gone()
+      const { size } = stats
+      const known = { size, stats, attributes: hasAttributes ? attributesOf(fstatSync(fd, { bigint: true })) : {} }
+      isKept = size > SMALL_FILE_BYTES || attempt > ATTEMPTS
+      if (isKept) return { ...known, content: readSteadily(fd, path, stats, warn), close: () => closeSync(fd) }
+      const bytes = Buffer.allocUnsafe(size || 1)
+      countBuffers(size)
+      const count = readSync(fd, bytes, 0, bytes.length, 0)
+      if (isTouched(stats, fstatSync(fd))) continue
+      if (count === size) return { ...known, content: once(bytes.subarray(0, size)), close() {} }
+      if (size === 0) return undefined
+    }
+  } finally {
+    if (!isKept) closeSync(fd)
+  }
+}
+
+async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  if (bytes.length > 0) yield bytes
+}
+
+/**
+ * Yields a file up to the size that it had. If the file was touched meanwhile, it is read again, and the last chunk
  * follows only if both reads agree. So a log that only grows can be added, and a mix of two states cannot.
  *
  * @throws {CodedError} E_FILE_CHANGED
  */
-export async function* readSteadily(
+async function* readSteadily(
+  fd: number,
   path: string,
-  listed: Stats,
+  before: Stats,
   note: (text: string) => void,
 ): AsyncGenerator<Uint8Array> {
-  const { size } = listed
-  if (size === 0) return
-  const whole = size <= SMALL_FILE_BYTES ? readUntouched(path, listed) : undefined
-  if (whole !== undefined) return yield whole
-  const file = await open(path)
-  try {
-    let [read, sum] = [0, 0]
-    for await (const chunk of readChunks(file, size)) {
-      read += chunk.byteLength
-      sum = crc32(chunk, sum)
-      const now = read === size ? await file.stat() : listed
-      if (isTouched(listed, now)) {
-        const isCut = now.size !== size
-        if ((isCut && now.ino !== listed.ino) || (await sumChunks(file, size)) !== sum) throw changed(path)
-        if (isCut) note(`${path} changed while it was read: it grew, and only its first ${size} bytes are added`)
-      }
-      yield chunk
+  const { size } = before
+  let [done, sum] = [0, 0]
+  for await (const chunk of readChunks(fd, size)) {
+    done += chunk.byteLength
+    sum = crc32(chunk, sum)
+    const now = done === size ? fstatSync(fd) : before
+    if (isTouched(before, now)) {
+      if ((await sumChunks(fd, size)) !== sum) throw changed(path)
+      if (now.size !== size)
+        note(`${path} changed while it was read: it grew, and only its first ${size} bytes are added`)
     }
-    if (read < size) throw changed(path)
-  } finally {
-    await file.close()
+    yield chunk
   }
-}
-
-/** Blocks to read a small file. @returns undefined if the file has changed or anything fails; the careful read then decides */
-function readUntouched(path: string, listed: Stats): Uint8Array | undefined {
-  let file: number | undefined
-  try {
-    // A pipe may have taken the file's place.
-    file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK)
-    const bytes = Buffer.allocUnsafe(listed.size)
-    countBuffers(bytes.length)
-    const isWhole = readSync(file, bytes, 0, bytes.length, 0) === bytes.length
-    return isWhole && !isTouched(listed, fstatSync(file)) ? bytes : undefined
-  } catch {
-    return undefined
-  } finally {
-    if (file !== undefined) closeSync(file)
-  }
+  if (done < size) throw changed(path)
 }
 
 /** Passes on the chunks of stdin. If that is a file, it cannot be read again, so a change is only reported. */
@@ -72,13 +112,13 @@ export async function* watchStdin(
 }
 
 function isTouched(before: Stats, now: Stats): boolean {
-  return (['ino', 'size', 'mtimeMs', 'ctimeMs'] as const).some((key) => before[key] !== now[key])
+  return before.ctimeMs !== now.ctimeMs || before.mtimeMs !== now.mtimeMs || before.size !== now.size
 }
 
-async function* readChunks(file: FileHandle, size: number): AsyncGenerator<Uint8Array> {
+async function* readChunks(fd: number, size: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < size;) {
     const buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, size - at))
-    const { bytesRead } = await file.read(buffer, 0, buffer.byteLength, at)
+    const { bytesRead } = await readAt(fd, buffer, 0, buffer.byteLength, at)
     if (bytesRead === 0) return
     at += bytesRead
     countBuffers(bytesRead)
@@ -86,9 +126,9 @@ async function* readChunks(file: FileHandle, size: number): AsyncGenerator<Uint8
   }
 }
 
-async function sumChunks(file: FileHandle, size: number): Promise<number> {
+async function sumChunks(fd: number, size: number): Promise<number> {
   let sum = 0
-  for await (const chunk of readChunks(file, size)) sum = crc32(chunk, sum)
+  for await (const chunk of readChunks(fd, size)) sum = crc32(chunk, sum)
   return sum
 }
 

@@ -4,7 +4,7 @@ const TURN_MS = 20
 
 /**
  * A command has nothing else to do, so it blocks for a file up to this size. Trips through the thread pool would cost ten
- * times as much as the calls. A node never blocks for a file.
+ * times as much as the calls. A node blocks for no file's bytes, unless its own program adds or gets a tree.
  */
 export const SMALL_FILE_BYTES = 262_144
 

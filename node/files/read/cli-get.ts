@@ -1,13 +1,26 @@
 import { contentPath } from '../../../protocols/shared/content-path.ts'
-import { codeOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { contentToRead } from '../pins/index.ts'
-import { getContent, readContent, extractTar } from '../content/index.ts'
+import { getContent, readContent } from '../content/index.ts'
 import { isPipeOrDevice, isStdout, writeOutput } from '../../base/cli/output.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
-import { createProgress } from '../../base/cli/progress.ts'
-import { printable } from '../../base/cli/text.ts'
+import { createProgress, createStatusLine } from '../../base/cli/progress.ts'
+import { printable, someOf } from '../../base/cli/text.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { EXIT } from '../../base/host/error-kinds.ts'
+import { getTree, keeperOf, updateTree } from '../trees/index.ts'
+
+/** The user must look at each file that an update has kept, so many are named. */
+const MAX_KEPT_NAMED = 100
+
+interface Flags {
+  output?: string
+  car?: true
+  update?: true
+  from?: string
+}
 
 export const register: Register = (program, io) => {
   const command = staleFlag(program.command('get <cid>'), io)
@@ -19,21 +32,60 @@ export const register: Register = (program, io) => {
       'the output path, by default its name; - is stdout, where a directory is written as tar',
     )
     .option('--car', 'write one CAR file with all blocks')
-    .action(async (text: string, { output, car }: { output?: string; car?: true }) => {
+    .option('--update', 'bring an existing copy to this version; files that were changed there stay as they are')
+    .option('--from <version>', 'with --update: the version that the copy has, if this user’s `get` has not written it')
+    .action(async (text: string, { output, car, update, from }: Flags) => {
+      if (update && (car !== undefined || isStdout(output ?? '.') || output === ''))
+        throw new CodedError('E_USAGE', '--update needs a file or directory, and cannot write a CAR file or stdout')
+      if (from !== undefined && !update) throw new CodedError('E_USAGE', '--from needs --update')
       const client = createClient(io)
       const path = await contentToRead(client, io, text)
       const target = output ?? nameOf(contentPath(text) ?? text.trimStart(), car)
+      if (update)
+        return updateCopy(io, client, { stored: path, target, from: from && (await contentToRead(client, io, from)) })
       const progress = createProgress(io, 'received')
-      const archive = () => progress.count(client.bytes(getContent, { path, car }))
+      const archive = () => progress.count(client.bytes(getContent, { path, car, cids: !car || undefined }))
       if (car !== undefined) await writeOutput(io, target, archive())
       else if (isStdout(target) || (await isPipeOrDevice(target)))
         await writeOutput(io, target, progress.count(fileOrTar(client, path)))
-      else await extractTar(archive(), target, { mayBlock: true, isPrivate: true })
+      else
+        await getTree(
+          keeperOf(io),
+          archive(),
+          target,
+          'choose another place with -o, or bring it to this version with --update',
+        )
       progress.clear()
       if (!isStdout(target)) await io.document({ path, output: target }, () => `saved to ${printable(target)}`)
     })
   const cid = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
-  examples(command, `kairos get ${cid} -o docs`, `kairos get ${cid} --car -o docs.car`)
+  examples(
+    command,
+    `kairos get ${cid} -o docs`,
+    'kairos get @survey -o survey --update',
+    `kairos get ${cid} --car -o docs.car`,
+  )
+}
+
+async function updateCopy(io: Io, client: Client, options: Parameters<typeof updateTree>[1]): Promise<void> {
+  const line = createStatusLine(io)
+  const context = { client, keeper: keeperOf(io), signal: io.signal, show: line.show }
+  const update = await updateTree(context, options).finally(line.clear)
+  const { added, changed, removed, unchanged, kept, localOnly } = update
+  const output = options.target
+  const counts = `${added} added, ${changed} changed, ${removed} removed, ${unchanged} unchanged`
+  const text = () => `${kept.length > 0 ? 'partly updated' : 'updated'} ${printable(output)}: ${counts}`
+  await io.document({ path: options.stored, output, ...update }, text)
+  if (localOnly.length > 0) io.note(printable(`not part of this version, and left alone: ${someOf(localOnly)}`))
+  if (kept.length === 0) return
+  io.exitCode = EXIT.refused
+  const names = someOf(
+    kept.map((path) => path || output),
+    kept.length,
+    MAX_KEPT_NAMED,
+  )
+  io.stderr.write(`warning: kept, because no earlier get has written them as they are: ${printable(names)}\n`)
+  io.note('To take the version’s files instead, move these away and run the command again.')
 }
 
 async function* fileOrTar(client: Client, path: string): AsyncIterable<Uint8Array> {

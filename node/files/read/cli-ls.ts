@@ -3,7 +3,7 @@ import { createClient } from '../../base/cli/client.ts'
 import { widthOf } from '../../base/cli/io.ts'
 import { examples, longFlag, type Register } from '../../base/cli/program.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
-import { humanSize, printable } from '../../base/cli/text.ts'
+import { counted, humanSize, printable } from '../../base/cli/text.ts'
 import { describeAttributes, listDirectory, type LsRow } from '../content/index.ts'
 
 const SIZE_WIDTH = 9
@@ -13,16 +13,22 @@ const LEAST_WITH_CIDS = 100
 export const register: Register = (program, io) => {
   const command = staleFlag(longFlag(program.command('ls <cid>'), io), io)
     .description('list a directory (CID or CID/path); -l also shows stored modes and times')
-    .action(async (text: string) => {
+    .option('-r, --recursive', 'list the whole tree, and say how large it is')
+    .action(async (text: string, { recursive }: { recursive?: true }) => {
       const client = createClient(io)
       const hasCids = (widthOf(io) ?? Infinity) >= LEAST_WITH_CIDS
-      for await (const row of client.rows(listDirectory, { path: await contentToRead(client, io, text) }))
+      let [files, bytes] = [0, 0]
+      for await (const row of client.rows(listDirectory, { path: await contentToRead(client, io, text), recursive })) {
+        if (row.type === 'file') [files, bytes] = [files + 1, bytes + row.size]
         await io.row(row, () => `${hasCids ? `${row.cid}  ` : ''}${describe(row, io.isLong === true)}`)
+      }
+      if (recursive && io.flags.json === undefined) io.note(`${counted(files, 'file')}, ${humanSize(bytes)}`)
       if (!hasCids && io.flags.json === undefined) io.note('(-l shows the CIDs)')
     })
   examples(
     command,
     'kairos ls bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e',
+    'kairos ls -r @survey',
     'kairos ls -l bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e',
   )
 }

@@ -6,6 +6,7 @@ export const read = defineFeature({
   helpTopic: 'Content',
   verbs: {
     cat: () => import('./cli-cat.ts'),
+    diff: () => import('./cli-diff.ts'),
     get: () => import('./cli-get.ts'),
     ls: () => import('./cli-ls.ts'),
     stat: () => import('./cli-stat.ts'),

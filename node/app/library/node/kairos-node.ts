@@ -3,12 +3,13 @@ import { CodedError, codeOf, isCase } from '../../../../protocols/shared/errors.
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import type { Role } from '../../../../protocols/admission/index.ts'
 import type { Client } from '../../../base/cli/client.ts'
-import type { Operations } from '../../../base/host/node-context.ts'
+import type { NodeContext, Operations } from '../../../base/host/node-context.ts'
 import { BYTES_TYPE } from '../../../base/http/route.ts'
-import { readContent } from '../../../files/content/routes.ts'
+import { listDirectory, readContent } from '../../../files/content/routes.ts'
 import { contentMeant, removeName } from '../../../files/pins/index.ts'
 import { addContent, addPin, getPin, removePin } from '../../../files/pins/routes.ts'
 import type { PinDocument } from '../../../files/pins/schemas.ts'
+import type { TreeContext } from '../../../files/trees/index.ts'
 import type { TGlobal } from '../../../mesh/chain/schemas.ts'
 import { inviteMember } from '../../../mesh/membership/routes.ts'
 import { queryMesh } from '../../../ops/query/routes.ts'
@@ -29,6 +30,8 @@ import { copyOf, createLocalClient, loadMethods, type Local } from './calls.ts'
 import { checkEventTypes, type EventType, type KairosEvent } from './events.ts'
 import type * as types from './types.ts'
 
+type Trees = typeof import('./trees.ts')
+
 const READY_POLL_MS = 100
 /** A time in 1973. */
 const LEAST_UNIX_MS = 1e11
@@ -38,7 +41,7 @@ const SILENT_WAIT_MS = 15_000
 interface Running {
   readonly operations: Operations
   readonly api: string
-  readonly local: Local
+  readonly local: Local & Pick<NodeContext, 'paths'>
   readonly stopped: Promise<void>
   helia(options?: HeliaOptions): Promise<NodeHelia>
   stop(): Promise<void>
@@ -190,8 +193,17 @@ export class KairosNode implements AsyncDisposable {
     })()
   }
 
-  /** Adds a file and pins it, unless `pin` is false. @returns its CID */
-  async add(data: types.FileData, { signal, name, ...params }: types.AddFileOptions = {}): Promise<string> {
+  /**
+   * Adds a file and pins it, unless `pin` is false. `{ path }` names a file or directory of this machine. Of a directory that
+   * was added before, only what has changed is read.
+   *
+   * @returns its CID
+   */
+  add(data: types.FileData, options?: types.AddFileOptions): Promise<string>
+  add(source: types.LocalPath, options?: types.AddPathOptions): Promise<string>
+  async add(data: types.FileData | types.LocalPath, options: types.AddFileOptions = {}): Promise<string> {
+    if (isLocalPath(data)) return this.#onTrees(options, (trees, context) => trees.addPath(context, data.path, options))
+    const { signal, name, ...params } = options
     const body = { type: BYTES_TYPE, chunks: chunksOf(data) }
     let cid: string | undefined
     for await (const row of this.#client({ signal }).upload(addContent, { ...params, pinName: name }, body))
@@ -225,6 +237,36 @@ export class KairosNode implements AsyncDisposable {
       yield* client.bytes(readContent, { ...range, path: await contentMeant(client, cid) })
     }
     return streamOf(read(), () => 'bytes', stop)
+  }
+
+  /** Lists a directory, or with `recursive` its whole tree. */
+  async ls(cid: string, { signal, recursive }: { recursive?: boolean } & CallOptions = {}): Promise<types.LsRow[]> {
+    const client = this.#client({ signal })
+    return arrayOf(client.rows(listDirectory, { path: await contentMeant(client, cid), recursive }))
+  }
+
+  /** Lists what differs between two versions or CIDs, or between one of them and a local `{ path }`. */
+  diff(
+    from: string | types.LocalPath,
+    to: string | types.LocalPath,
+    options: types.DiffOptions = {},
+  ): Promise<types.DiffRow[]> {
+    return this.#onTrees(options, (trees, context) => arrayOf(trees.diff(context, from, to, options)))
+  }
+
+  /** Saves a file or directory under a new path, or a directory into an empty one. */
+  get(cid: string, target: string, options: CallOptions = {}): Promise<void> {
+    return this.#onTrees(options, (trees, context) => trees.get(context, cid, target))
+  }
+
+  /** Brings a local copy to a version. Local work stays, and `kept` names where it stands in the way. */
+  updateCopy(cid: string, target: string, options: types.UpdateCopyOptions = {}): Promise<types.Update> {
+    return this.#onTrees(options, (trees, context) => trees.update(context, cid, target, options.from))
+  }
+
+  async #onTrees<T>(options: CallOptions, work: (trees: Trees, context: TreeContext) => Promise<T>): Promise<T> {
+    const trees = await import('./trees.ts')
+    return work(trees, trees.contextOf(this.#client(options), this.#node.local.paths.root, this.#untilStop(options)))
   }
 
   /** Asks the nodes about a topic of `kairos query`, such as `status`, `host` or `pins`. */
@@ -363,4 +405,9 @@ function toUnixMs(time: types.Time): number {
   throw new CodedError('E_INVALID_INPUT', `${String(time)} is not a time`, {
     hint: 'give a Date, Unix milliseconds, or a text such as 2026-03-01T12:00Z',
   })
+}
+
+/** A stream of `fs` has a `path` too. */
+function isLocalPath(data: types.FileData | types.LocalPath): data is types.LocalPath {
+  return typeof (data as types.LocalPath | null)?.path === 'string' && !(Symbol.asyncIterator in (data as object))
 }

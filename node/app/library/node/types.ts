@@ -1,5 +1,6 @@
 import type { z } from 'zod'
 import type { GivenParams } from '../../../base/http/route.ts'
+import type { Changes, Rules } from '../../../files/trees/index.ts'
 import type { addContent, addPin } from '../../../files/pins/routes.ts'
 import type { inviteMember } from '../../../mesh/membership/routes.ts'
 import type { queryMesh, QueryRow } from '../../../ops/query/routes.ts'
@@ -61,11 +62,35 @@ export interface EventOptions<Type extends EventType> extends CallOptions {
 /** Text, bytes, or a stream of them, such as that of `fs.createReadStream`. */
 export type FileData = string | Uint8Array | AsyncIterable<string | Uint8Array>
 
-export type AddFileOptions = Omit<GivenParams<typeof addContent>, 'name' | 'wrap' | 'pinName'> &
+export type AddFileOptions = Omit<GivenParams<typeof addContent>, 'name' | 'wrap' | 'pinName' | 'bases'> &
   CallOptions & {
     /** The name of the pin, by which `cat` finds it too. */
     name?: string | undefined
   }
+
+/** A file or directory of this machine. */
+export interface LocalPath {
+  path: string
+}
+
+export interface AddPathOptions extends AddFileOptions, Rules {
+  /** Reads every file, also those that look unchanged since the last add. */
+  reread?: boolean | undefined
+  /** Goes on without the files that cannot be read. */
+  skipUnreadable?: boolean | undefined
+  /** Hears how a directory has changed since its last add, and which paths were left out for which reason. */
+  onSummary?: ((summary: { changes: Changes | undefined; leftOut: Record<string, string[]> }) => void) | undefined
+}
+
+export type DiffOptions = Rules & CallOptions
+
+export interface UpdateCopyOptions extends CallOptions {
+  /** The version that the copy has, if this user's `get` has not written it. */
+  from?: string | undefined
+}
+
+export type { DiffRow, LsRow } from '../../../files/content/schemas.ts'
+export type { Update } from '../../../files/trees/update.ts'
 
 export type PinningOptions = Omit<GivenParams<typeof addPin>, 'path' | 'wait'> &
   CallOptions & {

@@ -1,10 +1,9 @@
+import { stampOf } from '../../../base/storage/stamps.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { cutFile, hashed, hashFile, STREAMED_FROM_BYTES, type CutContent, type LargeFile } from '../format/index.ts'
 import type { Disk, Facts } from './disk.ts'
 import type { StoredFile, VersionReader } from './ports.ts'
 
-/** The coarsest file times in use, those of FAT, count in steps of two seconds. */
-const RACY_MS = 2000
 const PARALLEL = 64
 /** The store holds a file in memory in pieces. Two files may each have 16 MiB of them under way. */
 const PIECE_BYTES = 16 * 1024 * 1024
@@ -16,14 +15,8 @@ export class Changed extends Error {
   }
 }
 
-export const stampOf = (facts: Facts): string => [facts.size, facts.ino, facts.mtimeMs, facts.ctimeMs].join(':')
-
 export const timeOfStamp = (stamp: string): number | undefined =>
   stamp === '' ? undefined : Number(stamp.split(':')[2])
-
-/** A file that was modified just now can change again without getting a new time, so its stamp proves nothing. */
-export const trustedStamp = (facts: Facts, now: number): string =>
-  Math.abs(now - facts.mtimeMs) <= RACY_MS ? '' : stampOf(facts)
 
 /** Content that the cipher thread can read by itself, if it has a `file`. */
 type FileContent = AsyncIterable<Uint8Array> & { file?: LargeFile }

@@ -1,5 +1,6 @@
+import { stampOf } from '../../../base/storage/stamps.ts'
 import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
-import { hashOf, readUnchanged, stampOf } from './content.ts'
+import { hashOf, readUnchanged } from './content.ts'
 import type { Facts } from './disk.ts'
 import type { Folder } from './folder.ts'
 

@@ -1,5 +1,6 @@
+import { stampOf, trustedStamp } from '../../../base/storage/stamps.ts'
 import { findCause } from './causes.ts'
-import { Changed, hashOf, inParallel, readUnchanged, stampOf, trustedStamp } from './content.ts'
+import { Changed, hashOf, inParallel, readUnchanged } from './content.ts'
 import { isAbsence, readBytes, reasonOf, type Facts } from './disk.ts'
 import type { Folder } from './folder.ts'
 import {

@@ -1,5 +1,6 @@
+import { stampOf, trustedStamp } from '../../../base/storage/stamps.ts'
 import { createHash } from 'node:crypto'
-import { Changed, contentOf, counted, hashOf, readUnchanged, stampOf, trustedStamp, verified } from './content.ts'
+import { Changed, contentOf, counted, hashOf, readUnchanged, verified } from './content.ts'
 import { codeOf, ensureDirectory, isAbsence, moveUnlessTaken, unlessAbsent } from './disk.ts'
 import type { Facts, Permissions } from './disk.ts'
 import type { Folder } from './folder.ts'

@@ -1,8 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { basename, resolve } from 'node:path'
 import { Option, type Command } from 'commander'
-import { readAtMost } from '../../../../protocols/shared/read-bytes.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import {
   writeTar,
   type TarEntry,
@@ -10,8 +9,6 @@ import {
   type HandedFile,
   notUtf8,
   kuboLayout,
-  localEntries,
-  type FilesOptions,
   watchStdin,
   type AddEntry,
 } from '../../content/index.ts'
@@ -19,10 +16,9 @@ import { createClient, onSocket } from '../../../base/cli/client.ts'
 import { readInput, readStdin } from '../../../base/cli/input.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { BYTES_TYPE, CAR_TYPE, PATH_TYPE, TAR_TYPE, type GivenParams } from '../../../base/http/route.ts'
-import type { Ignores } from '../../../base/storage/ignore.ts'
-import { repeatedArgument } from '../../../base/cli/program.ts'
 import { createProgress, createStatusLine, type Progress } from '../../../base/cli/progress.ts'
-import { humanSize, printable, someOf } from '../../../base/cli/text.ts'
+import { humanSize, printable } from '../../../base/cli/text.ts'
+import { keeperOf, readRules, ruleFlags, TreeAdd, type Rules } from '../../trees/index.ts'
 import type { AddPinRow } from '../schemas.ts'
 import { addContent } from './add-route.ts'
 import { TreeSummary, warn } from './tree-summary.ts'
@@ -39,14 +35,12 @@ const STREAM_INSTEAD = new Set([
   'E_NODE_UNREACHABLE',
 ])
 
-export interface SourceFlags {
+export interface SourceFlags extends Rules {
   quieter?: true
   recursive?: true
   wrapWithDirectory?: true
-  hidden?: true
-  dereference?: true
-  ignore?: string[]
-  ignoreRulesPath?: string
+  reread?: true
+  skipUnreadable?: true
   preserveMode?: true
   preserveMtime?: true
   onlyHash?: true
@@ -72,13 +66,10 @@ export interface Reading {
 
 /** Declares the flags of `add` that say what is read, and how it is laid out in blocks. */
 export function sourceFlags(command: Command): Command {
-  return command
-    .option('-r, --recursive', 'add directories recursively')
+  return ruleFlags(command.option('-r, --recursive', 'add directories recursively'))
     .option('-w, --wrap-with-directory', 'wrap the added files in a directory')
-    .option('-H, --hidden', 'include names that begin with a dot')
-    .option('--dereference', 'follow symbolic links instead of adding the links')
-    .option('--ignore <pattern>', 'leave out the paths that match, as in .gitignore; may be repeated', repeatedArgument)
-    .option('--ignore-rules-path <file>', 'leave out the paths that the rules in this file match')
+    .option('--reread', 'read every file of a directory, also those that look unchanged since the last add')
+    .option('--skip-unreadable', 'go on without the files that cannot be read, and name them')
     .option('--preserve-mode', 'store the permissions; the CIDs match those of `ipfs add`')
     .option('--preserve-mtime', 'store the modification times; the CIDs match those of `ipfs add`')
     .option('-n, --only-hash', 'print the CIDs without storing anything; no node is needed')
@@ -121,13 +112,9 @@ export function readSources(io: Io, paths: string[], flags: SourceFlags, given: 
   const progress = createProgress(io, flags.onlyHash === undefined ? 'sent' : 'read')
   const params = { ...layoutOptions(flags), wrap: flags.wrapWithDirectory, ...given }
   const job: Job = { ...flags, params, summary: new TreeSummary() }
-  const rows = flags.onlyHash === undefined ? sent(io, paths, job, progress) : hashed(io, paths, job)
-  async function summarize(): Promise<void> {
-    job.summary.print(io, flags.onlyHash === undefined ? 'added' : 'hashed')
-    const { executables } = job.summary
-    if (executables.length > 0 && !io.flags.quiet && flags.onlyHash === undefined)
-      io.note(`The executable bit of ${printable(someOf(executables))} is not stored. To keep it, add --preserve-mode.`)
-  }
+  const rows = flags.onlyHash === undefined ? sent(io, paths, job, progress) : hashed(io, paths, job, progress)
+  const summarize = async (): Promise<void> =>
+    job.summary.print(io, flags.onlyHash === undefined ? 'added' : 'hashed', keepsAttributes(flags))
   return { rows, progress, summarize }
 }
 
@@ -138,7 +125,7 @@ function layoutOptions({ cidVersion, rawLeaves, chunker, preserveMode, preserveM
 
 const keepsAttributes = (flags: SourceFlags): boolean => (flags.preserveMode ?? flags.preserveMtime) === true
 
-async function* sent(io: Io, paths: string[], flags: Job, progress: Progress): AsyncIterable<AddRow | AddPinRow> {
+async function* sent(io: Io, paths: string[], flags: Job, { count }: Progress): AsyncIterable<AddRow | AddPinRow> {
   let hasRows = false
   try {
     for await (const row of handedOver(io, paths, flags)) {
@@ -149,8 +136,21 @@ async function* sent(io: Io, paths: string[], flags: Job, progress: Progress): A
     if (hasRows || flags.byPath !== undefined || !STREAM_INSTEAD.has(codeOf(error))) throw error
   }
   if (hasRows) return
-  const { type, query, chunks } = await bodyOf(io, paths, flags, progress)
-  yield* createClient(io).upload(addContent, { ...query, ...flags.params }, { type, chunks })
+  const [client, stream] = [createClient(io), await streamOf(io, paths, flags)]
+  const upload = (params: AddInput, type: string, chunks: AsyncIterable<Uint8Array>) =>
+    client.upload(addContent, { ...params, ...flags.params }, { type, chunks })
+  if (flags.car !== undefined) yield* upload({}, CAR_TYPE, count(stream?.content ?? readInput(paths[0]!, io.signal)))
+  else if (stream !== undefined) yield* upload({ name: stream.path }, BYTES_TYPE, count(stream.content))
+  else
+    yield* addTrees(io, paths, flags, (entries, bases) =>
+      upload({ bases }, TAR_TYPE, writeTar(counted(entries, count), { hasCids: true })),
+    )
+}
+
+/** The progress counts the bytes of the files, and not those of the archive around them. */
+async function* counted(entries: AsyncIterable<TarEntry>, count: Progress['count']): AsyncIterable<TarEntry> {
+  for await (const entry of entries)
+    yield entry.content === undefined ? entry : { ...entry, content: count(entry.content) }
 }
 
 /** Lets the node read a single large file itself. Yields nothing for any other input. */
@@ -181,37 +181,17 @@ async function* handedOver(io: Io, [given = '', ...others]: string[], flags: Job
 }
 
 /** Computes the CIDs that the node would give, without a node and without storing anything. */
-async function* hashed(io: Io, paths: string[], flags: Job): AsyncGenerator<AddRow> {
+async function* hashed(io: Io, paths: string[], flags: Job, { count }: Progress): AsyncGenerator<AddRow> {
   const { addEntries } = await import('../../content/index.ts')
   const layout = kuboLayout(layoutOptions(flags))
   const options = { wrapWithDirectory: flags.wrapWithDirectory === true, ...(layout && { layout }) }
   const store = { put: async <Cid>(cid: Cid) => cid }
-  const stream = await streamOf(io, paths, flags)
-  const entries = stream === undefined ? filesOf(io, paths, flags) : [stream]
-  for await (const { root: _root, ...row } of addEntries(entries as AsyncIterable<AddEntry>, options, {
-    store,
-    signal: io.signal,
-  }))
-    yield row
-}
-
-interface Body {
-  type: string
-  query: { name?: string }
-  chunks: AsyncIterable<Uint8Array>
-}
-
-/** The progress counts the bytes of the files, and not those of the archive around them. */
-async function bodyOf(io: Io, paths: string[], flags: Job, { count }: Progress): Promise<Body> {
-  const stream = await streamOf(io, paths, flags)
-  if (flags.car !== undefined)
-    return { type: CAR_TYPE, query: {}, chunks: count(stream?.content ?? readInput(paths[0]!, io.signal)) }
-  if (stream !== undefined) return { type: BYTES_TYPE, query: { name: stream.path }, chunks: count(stream.content) }
-  async function* counted(): ReturnType<typeof filesOf> {
-    for await (const entry of filesOf(io, paths, flags))
-      yield entry.content === undefined ? entry : { ...entry, content: count(entry.content) }
+  async function* hash(entries: AsyncIterable<AddEntry>): AsyncGenerator<AddRow> {
+    for await (const { root: _root, ...row } of addEntries(entries, options, { store, signal: io.signal })) yield row
   }
-  return { type: TAR_TYPE, query: {}, chunks: writeTar(counted()) }
+  const stream = await streamOf(io, paths, flags)
+  if (stream === undefined) yield* addTrees(io, paths, flags, (entries) => hash(counted(entries, count)))
+  else yield* hash([{ ...stream, content: count(stream.content) }] as unknown as AsyncIterable<AddEntry>)
 }
 
 /** Returns the only input if its size is not known before it is read: stdin, a pipe, or a file such as those in /proc. */
@@ -227,41 +207,36 @@ async function streamOf(io: Io, [path = '', ...others]: string[], flags: SourceF
   return { path: name ?? basename(path), content: readInput(path, io.signal) }
 }
 
-/** The patterns come after the rules of the file, so they have the last word. */
-async function readIgnores(io: Io, { ignore = [], ignoreRulesPath: file }: SourceFlags): Promise<Ignores | undefined> {
-  if (file === undefined && ignore.length === 0) return undefined
-  const { parseIgnores, rulesIn, MAX_IGNORE_BYTES } = await import('../../../base/storage/ignore.ts')
-  const bytes = file === undefined ? Buffer.of() : await readAtMost(readInput(file, io.signal), MAX_IGNORE_BYTES, file)
-  try {
-    return parseIgnores([rulesIn(bytes, file ?? ''), ...ignore].join('\n'))
-  } catch (cause) {
-    throw new CodedError('E_INVALID_INPUT', messageOf(cause))
-  }
-}
-
-async function* filesOf(io: Io, paths: string[], flags: Job): AsyncIterable<TarEntry> {
-  const { name, recursive, hidden, dereference, wrapWithDirectory } = flags
-  const options: FilesOptions = {
-    recursive: recursive === true,
-    hidden: hidden === true,
-    dereference: dereference === true,
-    wrap: wrapWithDirectory === true,
-    ignores: await readIgnores(io, flags),
+async function* addTrees<Other extends object>(
+  io: Io,
+  paths: string[],
+  flags: Job,
+  send: (entries: AsyncIterable<TarEntry>, bases: string[] | undefined) => AsyncIterable<AddRow | Other>,
+): AsyncGenerator<AddRow | Other> {
+  const { summary, quieter, onlyHash } = flags
+  const line = createStatusLine(io)
+  summary.trees = new TreeAdd({
+    ...(await readRules(flags, io.signal)),
+    recursive: flags.recursive === true,
+    wrap: flags.wrapWithDirectory === true,
+    name: flags.name,
     hasAttributes: keepsAttributes(flags),
-    note: io.note,
-    leftOut: (text) => flags.summary.leftOut.push(text),
-    onExecutable: (path) => flags.summary.executables.push(path),
+    skipsUnreadable: flags.skipUnreadable,
+    layout: layoutOptions(flags),
+    keeper: onlyHash === undefined ? keeperOf(io) : undefined,
+    reread: flags.reread,
+    // A person wants to see the change, and a program may want the CID of every file.
+    listsUnchanged: quieter === undefined && (io.stdout.isTTY !== true || io.flags.json === true),
+    onProgress: (count) => line.show(() => `looked at ${count} entries`),
+    note: (text) => io.note(printable(text)),
     warn: (text) => warn(io, text),
-    signal: io.signal,
-  }
-  const entries = flags.summary.count(localEntries(paths, options))
-  yield* name === undefined ? entries : renamed(entries, name)
-}
-
-async function* renamed<T extends { path: string }>(entries: AsyncIterable<T>, name: string): AsyncIterable<T> {
-  let root: string | undefined
-  for await (const entry of entries) {
-    root ??= entry.path
-    yield { ...entry, path: `${name}${entry.path.slice(root.length)}` }
+  })
+  try {
+    for await (const row of summary.trees.run(paths, (entries, bases) => (line.clear(), send(entries, bases)))) {
+      if ('changes' in row && row.changes) summary.changes.push([row.path, row.changes])
+      yield row
+    }
+  } finally {
+    line.clear()
   }
 }

@@ -1,7 +1,7 @@
 /** Asks the other writers for their offers, and answers them. It decides who may take part. */
+import { stampOf } from '../../../../base/storage/stamps.ts'
 import { encode } from '../../../../../protocols/shared/dag-cbor.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
-import { stampOf } from '../content.ts'
 import type { Folder } from '../folder.ts'
 import { isExposed, isPrivate } from '../permissions.ts'
 import type { Neighbours, Sharing, StoredFile } from '../ports.ts'

@@ -1,0 +1,59 @@
+import { closeSync, ftruncateSync, openSync, write, writeSync } from 'node:fs'
+import { promisify } from 'node:util'
+import { SMALL_FILE_BYTES } from './turns.ts'
+
+const PAGE_BYTES = 4096
+const ZEROS = Buffer.alloc(PAGE_BYTES)
+const writeAt = promisify(write)
+
+export interface NewFile {
+  size: number
+  content?: AsyncIterable<Uint8Array> | undefined
+}
+
+/**
+ * Writes a file that must not exist yet. Pages of zeros become holes, so that a disk image takes no more room than its data.
+ *
+ * @param mayBlock - a command may block for a small file, which is several times faster
+ */
+export async function writeSparse(
+  path: string | Buffer,
+  file: NewFile,
+  mode: number,
+  mayBlock: boolean,
+): Promise<void> {
+  const fd = openSync(path, 'wx', mode)
+  const blocks = mayBlock && file.size <= SMALL_FILE_BYTES
+  try {
+    let [offset, end] = [0, 0]
+    for await (const chunk of file.content ?? []) {
+      for (let [from, to] of dataIn(chunk, offset)) {
+        while (from < to) {
+          const part = [fd, chunk, from, to - from, offset + from] as const
+          from += blocks ? writeSync(...part) : (await writeAt(...part)).bytesWritten
+        }
+        end = offset + to
+      }
+      offset += chunk.length
+    }
+    if (end < offset) ftruncateSync(fd, offset)
+  } catch (error) {
+    // An error of a descriptor does not name its file.
+    throw error instanceof Error && 'syscall' in error ? Object.assign(error, { path: String(path) }) : error
+  } finally {
+    closeSync(fd)
+  }
+}
+
+/** @returns the ranges of a chunk that are not zeros, cut where the pages of the file end */
+function dataIn(chunk: Uint8Array, offset: number): [from: number, to: number][] {
+  const ranges: [number, number][] = []
+  for (let from = 0, to = 0; from < chunk.length; from = to) {
+    to = Math.min(chunk.length, from + PAGE_BYTES - ((offset + from) % PAGE_BYTES))
+    if (chunk[from] === 0 && chunk[to - 1] === 0 && ZEROS.compare(chunk, from, to, 0, to - from) === 0) continue
+    const last = ranges.at(-1)
+    if (last?.[1] === from) last[1] = to
+    else ranges.push([from, to])
+  }
+  return ranges
+}

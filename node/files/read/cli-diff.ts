@@ -1,0 +1,65 @@
+import { existsSync } from 'node:fs'
+import { isAbsolute } from 'node:path'
+import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
+import { codeOf } from '../../../protocols/shared/errors.ts'
+import { createClient, type Client } from '../../base/cli/client.ts'
+import type { Io } from '../../base/cli/io.ts'
+import { examples, type Register } from '../../base/cli/program.ts'
+import { createStatusLine } from '../../base/cli/progress.ts'
+import { staleFlag } from '../../base/cli/stale.ts'
+import { humanSize, printable, shellWord } from '../../base/cli/text.ts'
+import { Omissions, type DiffRow } from '../content/index.ts'
+import { contentToRead } from '../pins/index.ts'
+import { diffTrees, keeperOf, ruleFlags, type Rules, type Side } from '../trees/index.ts'
+
+export const register: Register = (program, io) => {
+  const command = ruleFlags(staleFlag(program.command('diff <from> <to>'), io))
+    .description('list what differs between two versions or CIDs, or between one of them and a ./directory')
+    .action(async (from: string, to: string, rules: Rules) => {
+      const [client, line, omitted] = [createClient(io), createStatusLine(io), new Omissions()]
+      const sides = await Promise.all([sideOf(client, io, from), sideOf(client, io, to)])
+      const context = { client, keeper: keeperOf(io), signal: io.signal, show: line.show }
+      const counts = { added: 0, changed: 0, removed: 0, renamed: 0 }
+      try {
+        for await (const row of diffTrees(context, ...sides, rules, omitted)) {
+          line.clear()
+          counts[row.change]++
+          await io.row(row, () => describe(row))
+        }
+      } finally {
+        line.clear()
+      }
+      const told = Object.entries(counts).flatMap(([change, count]) => (count === 0 ? [] : `${count} ${change}`))
+      if (io.flags.json === undefined) io.note(told.join(', ') || 'no differences')
+      for (const text of omitted.describe()) io.note(printable(text))
+    })
+  examples(command, 'kairos diff @survey~1 @survey', 'kairos diff survey ./survey')
+}
+
+/** A bare word may be both a name and a directory. It is the name if there is one. */
+async function sideOf(client: Client, io: Io, text: string): Promise<Side> {
+  const isStored = isNamed(text) || contentPath(text) !== undefined
+  const isHere = !isStored && existsSync(text)
+  if (!isStored && (/^\.\.?([/\\]|$)/.test(text) || isAbsolute(text) || (isHere && text.endsWith('/'))))
+    return { path: text }
+  try {
+    const stored = await contentToRead(client, io, text)
+    if (isHere) io.note(printable(`${text} means what is stored; the local one is ${shellWord(`./${text}`)}`))
+    return stored
+  } catch (error) {
+    if (isHere && /^E_(CID_INVALID|NAME_UNKNOWN)$/.test(codeOf(error))) return { path: text }
+    throw error
+  }
+}
+
+function describe({ change, path, from, before, after }: DiffRow): string {
+  const { type, size, link } = (after ?? before)!
+  const name = printable(path || '.') + (type === 'directory' ? '/' : '')
+  const sizes = before && after && before.size !== size ? `${humanSize(before.size)} -> ` : ''
+  const detail = {
+    file: `  (${sizes}${humanSize(size)})`,
+    symlink: `  (link to ${printable(link ?? '')})`,
+    directory: '',
+  }
+  return `${change.padEnd(7)}  ${from === undefined ? '' : `${printable(from)} -> `}${name}${detail[type]}`
+}
