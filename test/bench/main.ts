@@ -39,6 +39,8 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   blocks: async () => (await import('./content/content.ts')).benchBlocks,
   tree: async () => (await import('./content/tree.ts')).benchTree,
   bigtree: async () => (await import('./content/tree.ts')).benchBigTree,
+  versions: async () => (await import('./content/versions.ts')).benchVersions,
+  bigversions: async () => (await import('./content/versions.ts')).benchBigVersions,
   smallpins: async () => (await import('./content/pins.ts')).benchSmallPins,
   files: async () => (await import('./content/many-files.ts')).benchManyFiles,
   pins: async () => (await import('./content/pins.ts')).benchPins,

@@ -26,6 +26,17 @@ const listTreeRows = (files: number): Row[] =>
         beside(`${step} a tree of ${files / 1000} 000 files`, peer, `${step} ${files} files`, 'Kairos: '),
       ),
   )
+const listVersionRows = (files: number): Row[] => {
+  const tasks = ['add again', 'diff', 'get --update', 'ls -r']
+  const of = (task: string): string => `${task}, ${files} files`
+  return [
+    ...tasks.map((task) =>
+      beside(`${task}, one changed file among ${files / 1000} 000`, 'restic', of(task), 'Kairos: '),
+    ),
+    ['diff with the directory', [`Kairos: ${of('diff with the directory')}`]],
+    [`peak memory of the command: ${tasks.join('; ')}`, tasks.map((task) => `Kairos: ${of(task)}, peak memory`)],
+  ]
+}
 const NONE = /^$/
 const ONE = 'one client: writes of 256 B'
 const MANY = '64 clients: writes of 256 B'
@@ -155,6 +166,15 @@ export const SECTIONS: Record<string, Section> = {
   bigtree: {
     rows: listTreeRows(50_000),
     method: 'The method is that of `tree`. Some files are used again, with another last line.',
+  },
+  versions: {
+    rows: listVersionRows(20_000),
+    method:
+      'The files are those of `tree`, with 1 GiB of random data in four more. Each round appends to one file, and runs the commands of both programs in turn, with a warm cache. restic runs `backup`, `diff`, `restore --overwrite if-changed --delete` and `ls -l`, and derives its key at each start. The memory of the node is not counted. The last CID and copy are compared with the tree.',
+  },
+  bigversions: {
+    rows: listVersionRows(200_000),
+    method: 'The method is that of `versions`.',
   },
   pins: {
     rows: [

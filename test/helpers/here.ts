@@ -7,7 +7,7 @@ import { freshBundle } from '../../node/fresh-bundle.js'
 import { Parts } from '../../node/run-script.js'
 import { startNode, type RunningNode } from '../../node/node.ts'
 import { createLog } from '../../node/base/telemetry/log.ts'
-import type { Ended, RunOptions } from './kairos.ts'
+import { TEST_STATE, type Ended, type RunOptions } from './kairos.ts'
 
 const NEVER = new AbortController().signal
 
@@ -67,7 +67,12 @@ function memoryStreams({ env = {}, input = '' }: Told): { streams: Streams; writ
       },
     })
   return {
-    streams: { stdin: new PassThrough().end(input), stdout: into(stdout), stderr: into(stderr), env },
+    streams: {
+      stdin: new PassThrough().end(input),
+      stdout: into(stdout),
+      stderr: into(stderr),
+      env: { ...TEST_STATE, ...env },
+    },
     written: () => ({ stdout: Buffer.concat(stdout).toString(), stderr: Buffer.concat(stderr).toString() }),
   }
 }

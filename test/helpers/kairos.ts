@@ -1,9 +1,13 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { once } from 'node:events'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 export const ROOT = join(import.meta.dirname, '../..')
 export const BIN = join(ROOT, 'node/bin.js')
+
+/** Keeps the records of `add` and `get` out of the home of whoever runs the tests. */
+export const TEST_STATE = { XDG_STATE_HOME: join(tmpdir(), 'kairos-test-state') }
 
 export interface RunOptions {
   cwd?: string
@@ -26,7 +30,7 @@ export interface Ended {
 /** Variables of whoever runs the tests must not reach the program. */
 export function cleanEnv(env: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   const own = Object.entries(process.env).filter(([name]) => !/^(KAIROS_|XDG_|NODE_OPTIONS$)/.test(name))
-  return { ...Object.fromEntries(own), ...env }
+  return { ...Object.fromEntries(own), ...TEST_STATE, ...env }
 }
 
 /** Starts the command line as a person would. */

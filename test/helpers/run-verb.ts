@@ -3,6 +3,7 @@ import { createIo, type GlobalFlags } from '../../node/base/cli/io.ts'
 import { createProgram } from '../../node/base/cli/program.ts'
 import { loaderOf } from '../../node/app/start/verb-table.ts'
 import { TOKEN } from './api/start-api.ts'
+import { TEST_STATE } from './kairos.ts'
 
 export interface VerbRun {
   stdout: string
@@ -40,7 +41,7 @@ export async function runVerb(
     stdin: new PassThrough().end(stdin),
     stdout: Object.assign(sink('stdout'), { isTTY }),
     stderr: Object.assign(sink('stderr'), terminal),
-    env: {},
+    env: { ...TEST_STATE },
   }
   const io = createIo(
     streams,

@@ -100,7 +100,7 @@ async function pairsIn({ path, ...step }: Step, { before, after }: Comparison): 
     for (const part of old.parts.keys()) if (now.parts.delete(part)) old.parts.delete(part)
     await Promise.all([before && old.readLevel(before), now.readLevel(after)])
   }
-  const names = [...now.links.keys().filter((name) => !now.links.get(name)!.cid.equals(old.links.get(name)?.cid))]
+  const names = [...now.links.keys()].filter((name) => !now.links.get(name)!.cid.equals(old.links.get(name)?.cid))
   for (const name of old.links.keys()) if (!now.links.has(name)) names.push(name)
   const prefix = path === '' ? '' : `${path}/`
   return names

@@ -85,7 +85,10 @@ class Updater {
   async run(file: RecordFile): Promise<Update> {
     const [version, outdated, kept] = [this.#version, this.#outdated, this.#kept]
     const local = await this.#sortLocal()
-    const wanted = [...version.entries().filter(([below]) => !this.#current.has(below))]
+    const wanted = version
+      .entries()
+      .filter(([below]) => !this.#current.has(below))
+      .toArray()
     for (const [below] of wanted) checkSeparator(below)
     if (wanted.length > 0) await file.extend(this.#record, wanted)
     const writer = new UpdateWriter(this.#context, this.#tree, local, kept)
@@ -98,7 +101,7 @@ class Updater {
     }
     await writer.remove([...inTheWay], (below) => version.has(below))
     await writer.write(this.#stored, wanted)
-    await writer.remove([...outdated.keys().filter((below) => !version.has(below) && !inTheWay.has(below))])
+    await writer.remove([...outdated.keys()].filter((below) => !version.has(below) && !inTheWay.has(below)))
     await writer.finish(
       version,
       (below) => this.#current.has(below) && version.get(below) !== this.#record.entries.get(below),

@@ -1,10 +1,9 @@
 import { execFile } from 'node:child_process'
-import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { ROOT } from '../../helpers/kairos.ts'
 import { answer } from '../loopback-only.ts'
+import { writeTree } from './library-tree.ts'
 import { PAIRS, type Pair } from './pairs.ts'
 
 export interface TreeTimes {
@@ -13,9 +12,6 @@ export interface TreeTimes {
   seconds: Record<string, Record<'add' | 'pin' | 'get', number>[]>
 }
 
-const LIBRARIES = join(ROOT, 'node_modules')
-/** A few native programs would otherwise make up most of the bytes. */
-const MAX_FILE_BYTES = 4 * 2 ** 20
 const run = promisify(execFile)
 
 const [root = '', rounds, files, ...names] = process.argv.slice(2)
@@ -50,28 +46,4 @@ async function time<T>(work: () => Promise<T>): Promise<[seconds: number, result
   const began = performance.now()
   const result = await work()
   return [(performance.now() - began) / 1000, result]
-}
-
-/** Copies the libraries, more than once if they are too few. A last line makes each round and pass new content. */
-function writeTree(tree: string, count: number, round: number): number {
-  let [written, bytes] = [0, 0]
-  for (let pass = 0; written < count; pass++)
-    for (const path of listFiles('').take(count - written)) {
-      const file = join(tree, String(pass), path)
-      const content = Buffer.concat([readFileSync(join(LIBRARIES, path)), Buffer.from(`\n${round} ${pass}\n`)])
-      mkdirSync(dirname(file), { recursive: true })
-      writeFileSync(file, content)
-      written++
-      bytes += content.length
-    }
-  return bytes
-}
-
-function* listFiles(directory: string): Generator<string> {
-  for (const entry of readdirSync(join(LIBRARIES, directory), { withFileTypes: true })) {
-    const path = join(directory, entry.name)
-    if (entry.name.startsWith('.')) continue
-    if (entry.isDirectory()) yield* listFiles(path)
-    else if (entry.isFile() && statSync(join(LIBRARIES, path)).size <= MAX_FILE_BYTES) yield path
-  }
 }

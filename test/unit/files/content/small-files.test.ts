@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { appendFile, mkdir, mkdtemp, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { extractTar } from '../../../../node/files/content/extract.ts'
 import { localEntries } from '../../../../node/files/content/local-files.ts'
-import { readSteadily } from '../../../../node/files/content/steady-read.ts'
+import { openSteadily } from '../../../../node/files/content/steady-read.ts'
 import { gatherChunks } from '../../../../node/files/content/tar/gather.ts'
 import { writeTar } from '../../../../node/files/content/tar/write.ts'
 import { shareEventLoop, SMALL_FILE_BYTES } from '../../../../node/files/content/turns.ts'
@@ -15,24 +15,25 @@ describe('small files', () => {
   beforeEach(async () => (path = await mkdtemp(join(tmpdir(), 'kairos-small-'))))
   afterEach(() => rm(path, { recursive: true }))
 
-  it('are checked for changes like large ones', async () => {
+  it('are read as they were when they were opened, and a large one fails if it is cut meanwhile', async () => {
     const [file, notes] = [join(path, 'log'), [] as string[]]
-    async function readAfter(change: () => Promise<void>): Promise<string> {
-      await writeFile(file, 'one line')
-      const listed = await stat(file)
+    async function readAfter(size: number, change: () => Promise<void>): Promise<number> {
+      await writeFile(file, Buffer.alloc(size, 1))
+      const { content, close } = openSteadily(file, { path: file, follows: false, warn: (text) => notes.push(text) })!
       await change()
-      return (await Array.fromAsync(readSteadily(file, listed, (text) => notes.push(text)))).join('')
+      return Buffer.concat(await Array.fromAsync(content).finally(close)).length
     }
+    const large = SMALL_FILE_BYTES + 1
+    for (const size of [8, large]) {
+      assert.equal(await readAfter(size, () => rm(file)), size)
+      assert.equal(await readAfter(size, () => appendFile(file, ' more')), size)
+    }
+    assert.match(notes.join(), /it grew/)
+    assert.equal(await readAfter(8, () => truncate(file, 3)), 8)
     await assert.rejects(
-      readAfter(() => truncate(file, 3)),
+      readAfter(large, () => truncate(file, 3)),
       { code: 'E_FILE_CHANGED' },
     )
-    await assert.rejects(
-      readAfter(() => rm(file)),
-      { code: 'ENOENT' },
-    )
-    assert.equal(await readAfter(() => appendFile(file, ' more')), 'one line')
-    assert.match(notes.join(), /it grew/)
   })
 
   it('come out of an archive whole, on both sides of their limit', async () => {
