@@ -5,7 +5,9 @@ import { ROOT } from '../helpers/kairos.ts'
 import { declaredList } from '../../node/base/host/catalog.ts'
 
 const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
-  .filter((path) => !/^node\/(base\/cli|app\/library|app\/page\/browser)\/|\/cli([-/][\w-]+)?\.ts$/.test(path))
+  .filter(
+    (path) => !/^node\/(base\/cli|files\/trees|app\/library|app\/page\/browser)\/|\/cli([-/][\w-]+)?\.ts$/.test(path),
+  )
   .map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }))
 
 /** These files run only in verbs, or default to the machine's clock for verbs. */

@@ -85,7 +85,7 @@ export class DirectoryReader {
       const node: UnixFsNode = isDirectoryNode(found) ? found : { type: 'raw', size: 0, data: new Uint8Array() }
       const links = isDirectoryNode(node) ? node.links : []
       this.#keptLinks += links.length + 1
-      return { node, places: new Map(links.map((link) => [link.name, link])) }
+      return { node, places: new Map(links.map((link) => [link.name.toWellFormed(), link])) }
     })
   }
 }

@@ -90,8 +90,9 @@ export const listTree = defineRoute({
 })
 
 export const getFiles = defineRoute({
-  method: 'POST',
+  method: 'GET',
   path: '/api/v1/tree/files',
+  repeatsLists: true,
   policy: 'read',
   action: 'content.read',
   resources: ({ path }) => [path],

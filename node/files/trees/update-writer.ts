@@ -33,8 +33,8 @@ import { WORTH_WAITING_BYTES } from './stamper.ts'
 import type { TreeContext } from './listing.ts'
 import type { Known, Listing } from './records.ts'
 
-/** The paths of one request have at most this many characters, so that their JSON stays within the limit of a body. */
-const REQUEST_CHARACTERS = 150_000
+/** The paths of one request travel in its URL, of which a proxy may take only 8 KiB. */
+const REQUEST_CHARACTERS = 6000
 const WRITABLE = 0o700
 
 type Wanted = [below: string, entry: Known]
@@ -92,8 +92,9 @@ export class UpdateWriter {
       else if (entry.type === 'symlink')
         await this.#replace(below, async (path) => symlinkSync(encodeName(entry.link!), path))
       else {
-        if (characters > REQUEST_CHARACTERS) [characters] = [0, batches.push([])]
-        characters += below.length + 1
+        const more = String(new URLSearchParams({ files: below })).length + 1
+        if (characters + more > REQUEST_CHARACTERS) [characters] = [0, batches.push([])]
+        characters += more
         batches.at(-1)!.push([below, entry])
       }
     }

@@ -60,6 +60,9 @@ const PARAMETERS: Record<string, Record<string, unknown>> = {
   '/api/v1/cat': { path: FAKE_CID },
   '/api/v1/get': { path: FAKE_CID },
   '/api/v1/ls': { path: FAKE_CID },
+  '/api/v1/diff': { from: FAKE_CID, to: FAKE_CID },
+  '/api/v1/tree': { path: FAKE_CID },
+  '/api/v1/tree/files': { path: FAKE_CID, files: 'a' },
   '/api/v1/stat': { path: FAKE_CID },
   '/api/v1/pins': { name: 'p', metadata: '{"team":"a"}', limit: 5, order: 'name' },
   '/api/v1/pins/get': { path: FAKE_CID },
@@ -163,11 +166,14 @@ describe('API authorisation: every route of the table', () => {
     // These need real stores, so the tests in test/integration/ check their answers.
     const answers = ![
       '/api/v1/backup',
+      '/api/v1/diff',
       '/api/v1/leave/operator',
       '/api/v1/members/rename',
       '/api/v1/names/prove',
       '/api/v1/tickets',
       '/api/v1/tickets/rm',
+      '/api/v1/tree',
+      '/api/v1/tree/files',
       '/api/v1/validators/remove-site',
     ].includes(route.path)
 

@@ -145,9 +145,9 @@ describe('content on a disk that half works', () => {
     async function addWhile(change: () => Promise<void>): Promise<Buffer> {
       await writeFile(file, bytes)
       await utimes(file, 1, 1)
-      const [{ content }] = await Array.fromAsync(localEntries([file], { note: (text) => notes.push(text) } as never))
       const chunks: Uint8Array[] = []
-      for await (const chunk of content!) if (chunks.push(chunk) === 1) await change()
+      for await (const { content } of localEntries([file], { note: (text) => notes.push(text) } as never))
+        for await (const chunk of content!) if (chunks.push(chunk) === 1) await change()
       return Buffer.concat(chunks)
     }
     for (const change of [() => writeFile(file, 'new', { flag: 'r+' }), () => truncate(file, 1_090_000)])

@@ -22,7 +22,7 @@ describe('decodeNode', () => {
     const file = decodeNode(NODE, block(new UnixFS({ type: 'file', blockSizes: [5n] }), [{ Name: '', Hash: LEAF }]))
     expect(file).to.deep.include({ type: 'file', size: 5, links: [{ cid: LEAF, size: 5 }] })
     const directory = decodeNode(NODE, block(new UnixFS({ type: 'directory' }), [link]))
-    expect(directory).to.deep.equal({ type: 'directory', links: [{ cid: LEAF, name: 'a' }] })
+    expect(directory).to.deep.equal({ type: 'directory', links: [{ cid: LEAF, name: 'a', dagSize: 1 }] })
     const shard = new UnixFS({ type: 'hamt-sharded-directory', fanout: 256n, hashType: 0x22n })
     expect(decodeNode(NODE, block(shard, [{ Name: '0Aa', Hash: LEAF }]))).to.include({ type: 'shard', prefixLength: 2 })
     const symlink = block(new UnixFS({ type: 'symlink', data: Buffer.from('../a') }), [])
