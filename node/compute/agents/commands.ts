@@ -114,7 +114,7 @@ export const agentUpdate = defineCommand({
   },
 })
 
-/** Does what `agent-update` does. Release 0.8.0 proposes it for an agent with a profile. */
+/** Does what `agent-update` does. Release 0.8.0 proposed it for an agent with a profile. */
 const agentUpdateProfile = defineCommand({ ...agentUpdate, type: 'agent-update-profile', since: 8 })
 
 /** Each move is `[name, generation, owner]`. It is skipped if the generation has changed, unless that is null. */

@@ -81,7 +81,7 @@ export const functionDeploy = defineCommand({
   },
 })
 
-// These two do what `function-deploy` does. Release 0.8.0 proposes them for a version with assets or options.
+// These two do what `function-deploy` does. Release 0.8.0 proposed them for a version with assets or options.
 const functionDeployAssets = defineCommand({ ...functionDeploy, type: 'function-deploy-assets', since: 7 })
 const functionDeployOptions = defineCommand({ ...functionDeploy, type: 'function-deploy-options', since: 8 })
 

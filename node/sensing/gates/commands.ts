@@ -1,6 +1,6 @@
 import { defineCommand, requireVersion } from '../../../consensus/cell-state/index.ts'
 
-/** Release 0.8.0 proposes this before a cell's first gate, so logs have it. */
+/** Release 0.8.0 proposed this before a cell's first gate, so logs have it. */
 const gatesRequire = defineCommand({
   type: 'gates-require',
   since: 10,

@@ -30,7 +30,7 @@ export type AgreedRecord = z.output<typeof amendedSchema>
 /** The key is `SIGNAL/SITE`. */
 export const records = defineFeatureMap('readings', amendedSchema, { maxKeys: 16_384, maxBytes: 16_777_216 })
 
-/** As `readings-amend`, for a record without amendments. Release 0.8.0 proposes it. */
+/** As `readings-amend`, for a record without amendments. Release 0.8.0 proposed it. */
 const readingsSet = defineCommand({
   type: 'readings-set',
   since: 7,
