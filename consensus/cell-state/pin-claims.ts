@@ -19,7 +19,7 @@ const termsShape = {
   max: copiesSchema.exactOptional(),
   expires: whole.exactOptional(),
 }
-const termsSchema = z.strictObject(termsShape)
+export const termsSchema = z.strictObject(termsShape)
 /** What a claim asks for. Absent copies mean the cell's default. `expires` is in Unix milliseconds; absent means never. */
 export type Terms = z.infer<typeof termsSchema>
 

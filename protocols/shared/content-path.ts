@@ -75,10 +75,15 @@ export function parsePath(text: string): ContentPath {
 }
 
 /**
- * Whether a text is `@NAME[/path]`, `@CELL/NAME[/path]` or `/ipns/KEY[/path]`, which must be resolved as a name.
+ * Whether a text is `@NAME[/path]`, `@CELL/NAME[/path]` or `/ipns/KEY[/path]`, which can mean nothing but a name.
  */
 export function isNamed(text: string): boolean {
-  return /^\s*(@[a-z0-9][\w.-]*(\/|\s*$)|@?\/ipns\/|ipns:\/\/)/i.test(text)
+  return /^\s*(@[^/]|@?\/ipns\/|ipns:\/\/)/i.test(text)
+}
+
+/** A name needs no `@`, so the names resolve every text that is no CID. */
+export function isNameOrLabel(text: string): boolean {
+  return isNamed(text) || contentPath(text) === undefined
 }
 
 /** @returns the path as `parsePath` reads it, without the parts that only a link has; undefined if it is not a path */

@@ -68,12 +68,12 @@ describe('content that was added', function () {
     expect(await mesh.did('desk', 'pin', 'ls')).not.to.include('bafkqaaa')
   })
 
-  it('stays pinned by a name, and under `pin update`, until the next version is held', async () => {
+  it('stays the value of a name, and pinned under `pin update`, until the next version is held', async () => {
     const [named, old] = [await add('desk', 'v1', 'named', '--no-pin'), await add('desk', 'old', 'old')]
     await mesh.did('desk', 'name', 'set', 'site', named)
     const next = await add('laptop', 'v2', 'next', '--no-pin')
     await mesh.end('laptop')
-    await mesh.did('desk', 'name', 'set', 'site', next)
+    expect((await mesh.kairos('desk', 'name', 'set', 'site', next)).code).to.equal(7)
     const { code, stderr } = await mesh.kairos('desk', 'pin', 'update', old, next)
     expect([code, stderr.includes(`${old} stays pinned`)], stderr).to.deep.equal([7, true])
     await mesh.end('desk')
@@ -83,6 +83,7 @@ describe('content that was added', function () {
 
     await mesh.run('laptop')
     await held(next)
+    await mesh.did('desk', 'name', 'set', 'site', next, '--keep', '1')
     await unpinned(named)
     expect(await mesh.kairos('desk', 'pin', 'update', old, next)).to.include({ code: 0, stderr: '' })
     expect(await isPinned(old)).to.equal(false)

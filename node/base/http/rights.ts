@@ -33,8 +33,9 @@ export function demand(caller: Caller, action: string, resource: Resource, hint?
 }
 
 /** The part of a token's check that needs no parameters. @throws {CodedError} E_FORBIDDEN, E_UNAUTHORIZED */
-export function checkAction(caller: Caller, { policy, action, isOpenToTokens, path }: Route): void {
+export function checkAction(caller: Caller, { policy, action, orActions, isOpenToTokens, path }: Route): void {
   if (caller.may === undefined || policy === 'none') return
+  if (orActions?.some((other) => caller.refusal?.(other) === undefined)) return
   const refusal = caller.refusal?.(action)
   if (refusal !== undefined && (action === undefined || !caller.owns?.(action))) throw refusal
   if (action !== undefined || isOpenToTokens) return

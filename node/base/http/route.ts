@@ -46,6 +46,8 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
   policy: Policy
   /** The right that a capability token needs, such as `pin.read`. No token can call a route without an action. */
   action?: string
+  /** A caller that has one of these instead may call too. `resources` is then empty, and the handler checks the right. */
+  orActions?: readonly string[]
   /**
    * What the call touches. Without this function, the token needs the action for all resources. If the list has no
    * resource of this action, the action for any resource is enough, and the handler must filter with `mayAccess`.

@@ -62,6 +62,17 @@ export const staleMark = z.literal(true).exactOptional().describe('Present if th
 
 export const cidPath = z.string().min(1).max(4096).describe('CID[/path]')
 
+/** A version of a name. */
+export const atParam = z
+  .string()
+  .max(40)
+  .refine(
+    (text) => /^\d{1,15}$/.test(text) || z.iso.datetime({ offset: true }).safeParse(text).success,
+    'give the number of a version, or a time such as 2030-01-31T12:00:00Z',
+  )
+  .exactOptional()
+  .describe('The version with this number, or the one that was the newest at this time')
+
 export const memberLimit = z
   .array(z.string())
   .exactOptional()

@@ -62,7 +62,7 @@ export async function submissionOf(
   const held = new Map<string, number>()
   async function resolve(given: string, isInput = true): Promise<string> {
     demand(caller, 'content.read', given)
-    demandNameIn(caller, node.membership.self.cell, given)
+    demandNameIn(caller, node, given)
     const path = isNamed(given) ? await node.use(names).resolvePath(given, signal) : given
     const { root, segments } = parsePath(path)
     const pin = pinOf(node.cellState!.tree, root.toV1().toString()) ?? pinOf(node.cellState!.tree, root.toString())

@@ -5,8 +5,8 @@ import { includesCell, joinAudiences, type Audience } from '../../base/host/audi
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { audienceOfAll, checkShare, setShare, shareOf } from '../../mesh/shares/index.ts'
-import { removeName, setName, showNameHistory, unfollowName } from '../../files/names/index.ts'
-import { ALSO_KEPT_FOR, claimsOn, follows, KEPT_FOR, withoutKey } from '../../files/pins/index.ts'
+import { removeName, setName, unfollowName } from '../../files/names/index.ts'
+import { agreedNames, timeOf, ALSO_KEPT_FOR, claimsOn, follows, KEPT_FOR, withoutKey } from '../../files/pins/index.ts'
 
 /** The caller's right to the model has been checked, and covers the name and the pins that make it up. */
 const REGISTRY: Caller = { name: 'models', right: 'admin' }
@@ -120,14 +120,14 @@ export class Catalog {
     return pins.find((pin) => pin?.metadata['type'] === 'model')?.metadata
   }
 
+  /** An added name of the same text is no part of a model. */
   async #history(name: string): Promise<Version[]> {
-    try {
-      const { document } = await this.#node.api.call(showNameHistory, { name, stale: true }, { caller: REGISTRY })
-      return document.versions.map(({ cid, time, by }) => ({ cid, time, by: document.names[by] ?? by }))
-    } catch (error) {
-      if (codeOf(error) === 'E_NAME_UNKNOWN') return []
-      throw error
-    }
+    const values = agreedNames.get(this.#cell.tree, name) ?? []
+    return values.map(([cid, by, time]) => ({
+      cid,
+      time: timeOf(time),
+      by: this.#node.membership.member(by)?.name ?? by,
+    }))
   }
 
   async #keep(name: string, cid: string): Promise<void> {

@@ -45,7 +45,7 @@ import { Fetcher, handOver, type FetchOptions } from './fetch/fetcher.ts'
 import { StoreHealth } from './health/store-health.ts'
 import { startBlockExchange, type BlockExchange } from './helia.ts'
 import { coded, inOurCodes } from './error-mapping.ts'
-import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
+import { isNameOrLabel, parsePath } from '../../../protocols/shared/content-path.ts'
 import { createLocalPins, type Lease, type LocalPins } from './pins/index.ts'
 import { limitDamageReports } from './limit-reports.ts'
 import { readFile } from './read.ts'
@@ -391,7 +391,7 @@ class ContentService implements Content {
     { isForSending }: Sending = {},
   ): Promise<{ cid: CID; tree: TreeOptions }> {
     const { resolveName } = this.#init
-    const parsed = parsePath(isNamed(path) && resolveName !== undefined ? await resolveName(path, signal) : path)
+    const parsed = parsePath(isNameOrLabel(path) && resolveName !== undefined ? await resolveName(path, signal) : path)
     const tree = { get: this.#running().operation({ isReadOnly: true, isForSending }), signal }
     return { cid: await resolvePath(parsed, tree), tree }
   }

@@ -74,7 +74,7 @@ export interface AddHooks {
   onBlock?: (cid: CID, bytes: Uint8Array) => Promise<void>
 }
 
-export type NameResolver = (path: string, signal: AbortSignal) => Promise<string>
+export type NameResolver = (path: string, signal: AbortSignal, at?: string) => Promise<string>
 
 /** Content that the node pins by itself: its epochs. */
 export interface YieldingContent {

@@ -4,9 +4,10 @@ import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { sharedNameOf } from '../names/index.ts'
+import { isKeptForName, isOfSetName, sharedNameOf } from '../names/index.ts'
 import {
   claimsOn,
+  VERSIONS,
   copies,
   isFolder,
   isHeldBack,
@@ -53,7 +54,9 @@ export class PinCopies {
     const isOurs = (key: string): boolean => {
       const [, cid] = /^pin(?:-claim)?\/([^/]+)/.exec(key) ?? []
       return cid === undefined
-        ? key.startsWith(copies.keyOf('')) || key.startsWith(unconfirmed.keyOf('copy/'))
+        ? key.startsWith(copies.keyOf('')) ||
+            key.startsWith(unconfirmed.keyOf('copy/')) ||
+            isOfSetName(this.#state.tree, key)
         : !copies.keys(this.#state.tree, `${cid}/`).next().done
     }
     if (this.#scanAt > 0 && (keys?.some(isOurs) ?? true)) this.#scanAt = 0
@@ -98,7 +101,7 @@ export class PinCopies {
     for (const [key, { isWanted, created }] of copies.entries(this.#state.tree)) {
       const [subject, host] = key.split('/') as [string, string]
       if (isWanted && isFolder(subject)) continue
-      const form = `${created} ${hasLeftMesh(this.#node, host)} ${isWanted && this.#isPinned(subject)} ${isHeldBack(this.#state.tree, subject, host)}`
+      const form = `${created} ${hasLeftMesh(this.#node, host)} ${isWanted && this.#isPinned(subject, host)} ${isHeldBack(this.#state.tree, subject, host)}`
       if (this.#plans.get(key)?.form !== form) this.#plans.set(key, { dueAt: 0, misses: 0, form })
       const { dueAt } = this.#plans.get(key)!
       if (dueAt <= now) due.push([subject, host])
@@ -137,7 +140,7 @@ export class PinCopies {
     const key = `${subject}/${host}`
     if (copies.get(this.#state.tree, key)?.isWanted === true) {
       if (isFolder(subject)) return undefined
-      if (this.#isPinned(subject)) return this.#look(host, subject, signal)
+      if (this.#isPinned(subject, host)) return this.#look(host, subject, signal)
       await this.#reconciler.change(key, 'end')
     }
     await this.#reconciler.release(host, subject, signal)
@@ -150,12 +153,14 @@ export class PinCopies {
   }
 
   /** Two cells that host the same content for each other must not keep it alive between them. */
-  #isPinned(cid: string): boolean {
+  #isPinned(cid: string, host: string): boolean {
     const { tree } = this.#state
     const pin = pinOf(tree, cid)
-    return (
-      pin !== undefined && claimsOn(tree, pin).some(({ by, mode }) => mode === 'recursive' && !by.startsWith('host:'))
-    )
+    const isKept = (by: string): boolean =>
+      by === VERSIONS
+        ? isKeptForName(tree, cid, host, (cell) => hasLeftMesh(this.#node, cell))
+        : !by.startsWith('host:')
+    return pin !== undefined && claimsOn(tree, pin).some(({ by, mode }) => mode === 'recursive' && isKept(by))
   }
 
   /** The roots that the cell's own features make have blocks in common with each other. */
@@ -174,7 +179,7 @@ export class PinCopies {
   /** A host that is away gets the copy when it returns. A host that says no is not asked again. */
   async #start(cid: string, host: string, signal: AbortSignal): Promise<void> {
     requireOtherCell(this.#node, host)
-    if (!this.#isPinned(cid))
+    if (!this.#isPinned(cid, host))
       throw new CodedError('E_PIN_UNKNOWN', `a host keeps only whole pins, and ${cid} is not pinned recursively`, {
         hint: 'add --mode recursive',
       })

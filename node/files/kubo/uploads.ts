@@ -123,7 +123,7 @@ async function add(
 ): Promise<AddRow[]> {
   const { rows } = await api.call(
     addContent,
-    { ...defined(params), wait: true, waitCopies: 1 },
+    { ...defined(params), makesName: false, wait: true, waitCopies: 1 },
     { caller, signal, upload },
   )
   const added = await collect(rows)

@@ -1,13 +1,21 @@
 import { proofOf, root, sharedAt, type Mark, type Provable } from '../../../consensus/cell-state/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { includesCell } from '../../base/host/audience.ts'
+import { audienceOf } from '../../mesh/shares/index.ts'
+import { nameIn, versionsOf } from './model.ts'
+import { KIND } from './sharing.ts'
 import { provableAt, requireSalted, type AttestingState } from '../../mesh/cell/index.ts'
-import { agreedNames, type Versions } from './commands.ts'
+import { type Values } from './commands.ts'
+import { agreedNames } from '../pins/index.ts'
 
 /** A requester may be some epochs behind. States share unchanged parts, but each takes some MB if the cell writes much. */
 const KEPT = 4
 /** The chain gets this long to attest a change of a name. After that, the version before is no longer proved as current. */
 const ATTESTING_MS = 30_000
+
+/** The first change after a proved version is looked for among this many versions. */
+const MAX_COMPARED = 256
 
 /** The states that this node's cell has attested of late: other cells know their roots. */
 export class AttestedStates {
@@ -39,17 +47,31 @@ export class AttestedStates {
   }
 
   /** Tells whether a name still has the version that a proof shows. */
-  isCurrent(name: string, proved: Versions | undefined): boolean {
+  isCurrent(name: string, proved: Values | undefined): boolean {
     return agreedNames.get(this.#cell.tree, name)?.[0]?.join() === proved?.[0].join()
+  }
+
+  /** Whether an attested state has a version of the name from before the share with a cell began. */
+  async isBeforeShare(name: string, attested: Uint8Array, cell: string): Promise<boolean> {
+    const [{ state }, { tree }] = [await this.#find(attested), this.#cell]
+    if (nameIn(tree, name) === undefined || includesCell(audienceOf(state, KIND, name), cell)) return false
+    return agreedNames.get(state, name)?.join() !== agreedNames.get(tree, name)?.join()
   }
 
   /** @throws {CodedError} E_NO_QUORUM, E_NAME_UNPROVEN if the version in that state may have been outdated for long */
   async requireRecent(name: string, attested: Uint8Array, now: number): Promise<void> {
     await this.#cell.requireCurrent()
-    const proved = agreedNames.get((await this.#find(attested)).state, name) as Versions | undefined
+    const proved = agreedNames.get((await this.#find(attested)).state, name) as Values | undefined
     if (this.isCurrent(name, proved)) return
-    const later = agreedNames.get(this.#cell.tree, name)?.findLast(([, , time]) => time > (proved?.[0][2] ?? 0))
-    if (later === undefined || now - later[2] > ATTESTING_MS)
+    const times = [
+      ...(agreedNames.get(this.#cell.tree, name)?.map(([, , time]) => time) ?? []),
+      ...versionsOf(this.#cell.tree, name)
+        .filter(({ isSet }) => isSet)
+        .map(({ time }) => time)
+        .take(MAX_COMPARED),
+    ]
+    const changedAt = Math.min(...times.filter((time) => time > (proved?.[0][2] ?? 0)))
+    if (changedAt === Infinity || now - changedAt > ATTESTING_MS)
       throw new CodedError(
         'E_NAME_UNPROVEN',
         `${name} has changed, and this node knows no epoch that attests the change yet`,

@@ -44,7 +44,7 @@ async function* encoded(
 ): AsyncIterable<Uint8Array> {
   for (const kind of ['pins', 'names'] as const) {
     for await (const row of lines[kind]) {
-      counted[kind]++
+      if (!('hasNewer' in row)) counted[kind]++
       yield Buffer.from(`${JSON.stringify(row)}\n`)
     }
   }
@@ -94,6 +94,7 @@ async function importFile(io: Io, file: string, { rmin, rmax, allocations }: Imp
     if (row.type === 'end' && row.refused > 0) io.exitCode = EXIT.refused
     await io.row(row, () => importText(row))
   }
+  await names.send()
   if (names.refused.length > 0) io.exitCode = EXIT.refused
   for (const row of [...names.replaced, ...names.refused]) await io.row(row, () => importText(row))
   const { imported, refused } = names

@@ -1,38 +1,17 @@
+// The commands of earlier releases, which write values without numbers (`migration/values.ts`).
 import { z } from 'zod'
-import {
-  defineCommand,
-  defineFeatureMap,
-  pinCidSchema,
-  noteShared,
-  peerIdSchema,
-} from '../../../consensus/cell-state/index.ts'
+import { defineCommand, pinCidSchema, noteShared, peerIdSchema } from '../../../consensus/cell-state/index.ts'
+import { agreedNames, MAX_LISTED, MAX_NAMES_BYTES, nameValuesSchema, type NameValue } from '../pins/index.ts'
 
 /** Also part of a key of the state: no letters that look alike, nothing to escape in a shell or a path. */
 export const NAME = /^[a-z0-9][a-z0-9._-]{0,63}$/
-/** The limit on versions of one name, including the newest. */
-export const MAX_VERSIONS = 10
-
 export const nameSchema = z.string().regex(NAME)
 
-const LAST_DATE = 8.64e15
-/** What a name stood for: its CID, the peer id of the node that was asked, and the time of the state, Unix ms. */
-const versionSchema = z.tuple([pinCidSchema, peerIdSchema, z.int().min(0).max(LAST_DATE)])
-export type Version = z.output<typeof versionSchema>
-const versionsSchema = z.array(versionSchema).min(1).max(MAX_VERSIONS)
 /** The newest first. */
-export type Versions = readonly [Version, ...Version[]]
-
-/** This limit is separate, because every release must apply the same one even if the limits for features change. */
-export const MAX_BYTES = 33_554_432
-
-/** By name. */
-export const agreedNames = defineFeatureMap<Version[]>('names', versionsSchema, {
-  maxKeys: 131_072,
-  maxBytes: MAX_BYTES,
-})
+export type Values = readonly [NameValue, ...NameValue[]]
 
 /** Earlier versions are kept until a quarter of the room is taken. The rest has room for 100 000 names. */
-const MAX_BYTES_WITH_PAST = MAX_BYTES / 4
+const MAX_BYTES_WITH_PAST = MAX_NAMES_BYTES / 4
 
 /**
  * `was`: the CID that the name must stand for now, null where it must stand for nothing. `past`: its versions as another
@@ -46,7 +25,7 @@ export const nameSet = defineCommand({
     cid: pinCidSchema,
     by: peerIdSchema,
     was: pinCidSchema.nullable().exactOptional(),
-    past: versionsSchema.exactOptional(),
+    past: nameValuesSchema.exactOptional(),
   },
   grows: 1,
   apply(draft, { name, cid, by, was, past = [] }) {
@@ -55,9 +34,9 @@ export const nameSet = defineCommand({
     if (was !== undefined && was !== now) return { ok: false, code: 'E_NAME_CHANGED' }
     if (now === cid) return { ok: true }
     const isBroughtOver = before === undefined && past[0]?.[0] === cid
-    const versions = isBroughtOver ? past : [[cid, by, draft.time] as Version, ...(before ?? [])]
+    const versions = isBroughtOver ? past : [[cid, by, draft.time] as NameValue, ...(before ?? [])]
     const hasRoom = agreedNames.use(draft.tree).bytes < MAX_BYTES_WITH_PAST
-    const result = agreedNames.set(draft, name, versions.slice(0, hasRoom ? MAX_VERSIONS : 1))
+    const result = agreedNames.set(draft, name, versions.slice(0, hasRoom ? MAX_LISTED : 1))
     if (result.ok) noteShared(draft)
     return result
   },

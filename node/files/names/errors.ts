@@ -4,6 +4,8 @@ import { invalid, refused, unhealthy, type ErrorTable } from '../../base/host/er
 export const ERRORS: ErrorTable = {
   E_NAME_UNKNOWN: refused('The cell has no such name.', 404),
   E_NAME_CHANGED: refused('The name does not have the expected value; nothing was changed.'),
+  E_NAME_GUARDED: refused('The change would most likely replace a version by mistake; nothing was changed.'),
+  E_VERSION_UNKNOWN: refused('The name has no such version.', 404),
   E_NAME_NOT_FOLLOWED: refused('No pin follows the name.', 404),
   E_NAME_NOT_PUBLISHED: refused('The name is not published as an IPNS name.', 404),
   E_IPNS_UNKNOWN: refused('No node of the mesh has a valid record of the IPNS name.', 404),

@@ -9,6 +9,8 @@ export const names = defineFeature({
   verbLabels: { state: { topic: 'Node' } },
   verbs: { name: () => import('./cli.ts'), state: () => import('./cli-state.ts') },
   otherNames: {
+    'name rename': 'name mv NAME NEW',
+    'name log': 'name history NAME',
     'name resolve': 'name get NAME',
     'routing get': 'name record /ipns/… -o FILE',
     'routing put': 'name import /ipns/… NAME --record FILE',

@@ -10,6 +10,7 @@ import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
 import {
+  asShown,
   byName,
   cellForMarks,
   ClaimEdit,
@@ -30,15 +31,18 @@ import {
   setMarks,
   type ChangeValidator,
 } from '../pins/index.ts'
-import { agreedNames } from './commands.ts'
+import { agreedNames } from '../pins/index.ts'
 import { Follower } from './follower.ts'
 import { typedName } from './ipns/address.ts'
 import { imports } from './ipns/commands.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
-import type { NameClaims } from './name-claims.ts'
+import { isAwaited } from './keepers.ts'
 import { PublicGate } from './public-gate.ts'
 import type { Resolver } from './resolver.ts'
 import type * as routes from './routes.ts'
+
+/** Turns an added name into a set one, because something is about to rely on it. @throws {CodedError} E_NAME_UNKNOWN */
+export type MakeSet = (name: string, asker: { caller: Caller; signal: AbortSignal }) => Promise<void>
 
 /** Whether the name belongs to another cell or to an IPNS key, whose owner could make it point to private content. */
 export function isForeignName(tree: Tree, name: string): boolean {
@@ -50,7 +54,7 @@ export function createFollowing(
   node: NodeContext,
   resolver: Resolver,
   ipns: IpnsNames,
-  claims: NameClaims | undefined,
+  makeSet: MakeSet,
 ): Required<Pick<RunningFeature, 'tasks'>> & { checks(): Finding[]; serveRoutes(route: typeof routes): Handler[] } {
   const { cellState, membership, operations } = node
   const { pins } = operations
@@ -67,7 +71,7 @@ export function createFollowing(
       pins,
       newest: (name, signal) => resolver.newest(name, signal),
       gate,
-      mayLeave: (...versions) => claims!.mayLeave(...versions),
+      mayLeave: async (name, held) => !isAwaited(cellState.tree, name, held, (one) => hasLeftMesh(node, one)),
       log: node.log.forComponent('kairos:names'),
     })
   return {
@@ -80,7 +84,7 @@ export function createFollowing(
         for (const [name, { held, next }] of follows.entries(cell().tree))
           if (mayAccess(caller, 'name.read', name)) yield { name: typedName(name), held, next }
       }),
-      serve(route.followName, (call) => follow({ node, cell: cell(), resolver, ipns }, call)),
+      serve(route.followName, (call) => follow({ node, cell: cell(), resolver, ipns, makeSet }, call)),
       serve(route.unfollowName, async ({ params: { name: asked }, caller }) => {
         await cell().read()
         const name = resolver.called(asked)
@@ -92,7 +96,9 @@ export function createFollowing(
         const vet = vetOfUnfollow(node, caller, name)
         await editClaims({ cell: cell(), self: membership.self.peerId, vet }, (edit) => edit.unfollow(name))
         const pin = pinOf(cell().tree, follow.held)
-        const remaining = pin && { remaining: claimsOn(cell().tree, pin).map(claimDocumentOf) }
+        const remaining = pin && {
+          remaining: asShown(cell().tree, pin.cid, claimsOn(cell().tree, pin)).map(claimDocumentOf),
+        }
         return {
           name: typedName(name),
           held: follow.held,
@@ -114,7 +120,13 @@ function vetOfUnfollow({ pins, cellState }: NodeContext, caller: Caller, name: s
 }
 
 async function follow(
-  { node, cell, resolver, ipns }: { node: NodeContext; cell: CellState; resolver: Resolver; ipns: IpnsNames },
+  {
+    node,
+    cell,
+    resolver,
+    ipns,
+    makeSet,
+  }: { node: NodeContext; cell: CellState; resolver: Resolver; ipns: IpnsNames; makeSet: MakeSet },
   { params: { name: asked, pin: wanted, ...given }, caller, signal }: Call<ParamsOf<typeof routes.followName>>,
 ) {
   const { peerId: self } = node.membership.self
@@ -126,7 +138,8 @@ async function follow(
     ;(await node.load(outsideIpfs)).requireSources()
     await ipns.fetchOutside(asked, signal)
   }
-  const [[cid]] = await resolver.read(asked, { signal })
+  if (!name.includes('/')) await makeSet(name, { caller, signal })
+  const { cid } = (await resolver.history(asked, { limit: 1 }, { caller, signal })).versions[0]!
   const key = `@${name}`
   await dropEndedMarks(cell, key)
   const held = follows.get(cell.tree, name)?.held

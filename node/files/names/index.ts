@@ -1,14 +1,18 @@
 // What other features may import from this one.
-export { agreedNames, nameSet } from './commands.ts'
+export { nameSet } from './commands.ts'
+export { namesIn, versionsOf, newestOf, isSetName, nameIn } from './model.ts'
 export { names } from './feature.ts'
-export { sharedNameOf } from './keepers.ts'
+export { isKeptForName, isOfSetName, sharedNameOf } from './keepers.ts'
 export { addressOf, keyIn } from './ipns/address.ts'
 export { ipnsRecords, recordKey } from './ipns/record.ts'
 export type { IpnsNames } from './ipns/lookup.ts'
 export {
   followName,
   getName,
+  keepVersions,
   listNames,
+  renameName,
+  revertName,
   publishName,
   removeName,
   setName,

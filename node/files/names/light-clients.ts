@@ -1,7 +1,7 @@
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { callCell } from '../../mesh/calls/index.ts'
-import { pinCidOf } from '../pins/index.ts'
+import { pinCidOf, untilUpdated } from '../pins/index.ts'
 import { requireModelRights } from './model-names.ts'
 import type * as routes from './routes.ts'
 
@@ -11,7 +11,9 @@ export function changingAsLightClient({ setName }: typeof routes, node: NodeCont
     serve(setName, async ({ params, caller, signal }) => {
       const cid = pinCidOf(await node.content.resolve(params.cid, signal))
       await requireModelRights(node, caller, [[params.name, cid]], signal)
-      return callCell(node, setName, { ...params, cid }, { caller, signal })
+      const ask = (given: typeof params) => callCell(node, setName, { ...given, cid }, { caller, signal })
+      const { added, pin: _pin, allowEmpty: _allowEmpty, ...asBefore } = params
+      return added === undefined ? ask(params) : untilUpdated(ask(params), () => ask(asBefore))
     }),
   ]
 }

@@ -1,10 +1,16 @@
 // A model is a followed name. Its pin gives up the version that the name leaves, so moving it needs the model's right.
+import { pinOf, type Tree } from '../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { mayAccess } from '../../base/http/rights.ts'
 import { ClaimEdit, claimedPinOf, follows, requireOwnersRights, without } from '../pins/index.ts'
 
 type Node = Pick<NodeContext, 'cellState' | 'operations'>
+
+export function isModel(tree: Tree, name: string): boolean {
+  const { held, next } = follows.get(tree, name) ?? {}
+  return [held, next].some((cid) => typeof cid === 'string' && pinOf(tree, cid)?.metadata['type'] === 'model')
+}
 
 /** @throws {CodedError} E_FORBIDDEN if a name is that of a model, and the caller may not replace its version */
 export async function requireModelRights(

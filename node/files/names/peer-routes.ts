@@ -1,7 +1,9 @@
 import { z } from 'zod'
 import { bytes } from '../../../protocols/shared/fields.ts'
 import { definePeerRoute } from '../../base/http/peer-route.ts'
-import { sharedRow } from './schemas.ts'
+import { atParam, cidPath, count } from '../../base/http/shapes.ts'
+import { historyPage, resolved } from '../pins/index.ts'
+import { anyName, sharedRow } from './schemas.ts'
 
 export const MAX_LISTED = 256
 
@@ -13,6 +15,36 @@ export const listSharedNames = definePeerRoute({
   summary: 'Lists the first names that the caller may read, with the count of their copies.',
   params: z.strictObject({ start: z.string().max(64) }),
   answers: { document: z.array(sharedRow).max(MAX_LISTED) },
+})
+
+export const findName = definePeerRoute({
+  name: 'names/find',
+  from: 'cell',
+  need: ['name.read', 'pin.read'],
+  isRepeatable: true,
+  summary: 'Resolves a name, a label or the beginning of a CID for a light node, or returns null.',
+  params: z.strictObject({ text: cidPath, at: atParam, stale: z.boolean(), mayBeOld: z.boolean() }),
+  maxBytes: 32_768,
+  answers: { document: resolved.nullable() },
+})
+
+export const askHistory = definePeerRoute({
+  name: 'names/history',
+  from: 'mesh',
+  need: ['name.read', 'pin.read'],
+  isRepeatable: true,
+  summary:
+    'Lists the versions of a name that the caller may read. Another cell gets those since its share began, up to the one that it has proved.',
+  params: z.strictObject({
+    name: anyName,
+    limit: count.min(1).max(1000),
+    before: count.min(1).exactOptional(),
+    back: count.exactOptional(),
+    at: atParam,
+    stale: z.boolean().exactOptional(),
+    proved: z.strictObject({ cid: z.string().max(256), time: count }).exactOptional(),
+  }),
+  answers: { document: historyPage.nullable() },
 })
 
 export const askRecord = definePeerRoute({

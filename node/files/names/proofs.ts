@@ -17,7 +17,8 @@ import { READERS } from '../../base/host/query-topic.ts'
 import { acceptsStale } from '../../base/http/call-signals.ts'
 import { CURRENT_MS, startStopwatch } from '../../mesh/cell/index.ts'
 import type { AttestedStates } from './attested-states.ts'
-import { agreedNames, type Versions } from './commands.ts'
+import { type Values } from './commands.ts'
+import { agreedNames } from '../pins/index.ts'
 
 /** Members that are asked one after the other, and how long each may take. */
 const MAX_ASKED = 4
@@ -75,7 +76,7 @@ export class NameProofs {
   readonly #node: ProofNode
   readonly #own: AttestedStates | undefined
   /** What was proved last, by cell and name; it holds for `CURRENT_MS`, unless the cell attests something newer. */
-  readonly #proved = new Map<string, { root: Uint8Array; versions: Versions | undefined; ageMs: () => number }>()
+  readonly #proved = new Map<string, { root: Uint8Array; versions: Values | undefined; ageMs: () => number }>()
 
   constructor(node: ProofNode, own: AttestedStates | undefined) {
     this.#node = node
@@ -92,14 +93,14 @@ export class NameProofs {
   }
 
   /** @returns undefined where the cell shows this node no such name @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN */
-  async find(cell: string, name: string, signal: AbortSignal): Promise<Versions | undefined> {
+  async find(cell: string, name: string, signal: AbortSignal): Promise<Values | undefined> {
     const root = this.#operator(cell).attested?.root
     if (root === undefined) throw unproven(cell, 'it has not attested any state yet')
     const known = this.#proved.get(`${cell}/${name}`)
     const current = !acceptsStale(signal)
     if (known !== undefined && equalBytes(known.root, root) && known.ageMs() <= CURRENT_MS) return known.versions
     const ageMs = startStopwatch()
-    let versions: Versions | undefined
+    let versions: Values | undefined
     try {
       ;({ versions } = await this.#prove(cell, name, root, signal, current))
     } catch (error) {
@@ -210,8 +211,8 @@ export class NameProofs {
   }
 }
 
-function versionsOf(root: Uint8Array, name: string, path: readonly Uint8Array[]): Versions | undefined {
-  return versionsIn(root, name, path)?.map(({ cid, by, time }) => [cid, by, time]) as unknown as Versions | undefined
+function versionsOf(root: Uint8Array, name: string, path: readonly Uint8Array[]): Values | undefined {
+  return versionsIn(root, name, path)?.map(({ cid, by, time }) => [cid, by, time]) as unknown as Values | undefined
 }
 
 /** @throws {CodedError} E_NAME_UNKNOWN */

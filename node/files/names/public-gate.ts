@@ -1,7 +1,7 @@
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { publishingRisk, follows, outsideMarkOf, publicRootOf, publishesAll } from '../pins/index.ts'
-import { agreedNames } from './commands.ts'
+import { agreedNames } from '../pins/index.ts'
 import { typedName } from './ipns/address.ts'
 
 /** A refused version is checked again this often, because the member that built it may have returned. */

@@ -1,32 +1,50 @@
-import { machineTime } from '../../base/host/wall-clock.ts'
-import type { Versions } from './commands.ts'
+import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
+import { CodedError, codeOf, suggestName } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { callCell } from '../../mesh/calls/index.ts'
+import { hasLeftMesh } from '../../mesh/membership/index.ts'
+import {
+  follows,
+  newestOfSet,
+  notesIn,
+  plainName,
+  untilUpdated,
+  type HistoryPage,
+  type Resolved,
+} from '../pins/index.ts'
+import { Finder, labelled, type Question } from './finder.ts'
+import { demandToRead, historyOf, mayRead, pageOf, type Choice, type History } from './history.ts'
 import { addressOf, ipnsPath, keyIn } from './ipns/address.ts'
 import type { IpnsResolver } from './ipns/resolver.ts'
+import { isSetName } from './model.ts'
 import type { OwnNames } from './own-names.ts'
+import { askHistory } from './peer-routes.ts'
 import { refuseUnknown, type NameProofs } from './proofs.ts'
-import { plainName } from '../pins/index.ts'
+import { isExplicit, segmentsOf, usualName, withoutStep } from './spelling.ts'
 
-/** What names stand for: those of this node's cell, `CELL/NAME` of any other, and `/ipns/KEY`. */
+type Paging = { limit: number; before?: number | undefined; stale?: boolean | undefined } & Partial<Choice>
+type Asker = { caller: Caller; signal: AbortSignal }
+
+/** What names stand for: those of this node's cell, `@CELL/NAME` of any other, and `/ipns/KEY`. */
 export class Resolver {
+  readonly finder: Finder
+  readonly #node: NodeContext
   readonly #cell: string
-  readonly #now: () => number
   readonly #own: OwnNames | undefined
   readonly #proofs: NameProofs
   readonly #ipns: Pick<IpnsResolver, 'path' | 'cid'>
 
-  /**
-   * @param cell - name of this node's cell
-   * @param own - undefined on a node that takes no part in its agreement, and asks it like any other
-   */
+  /** @param own - undefined on a node that takes no part in its cell's agreement */
   constructor(
-    cell: string,
+    node: NodeContext,
     own: OwnNames | undefined,
     proofs: NameProofs,
     ipns: Pick<IpnsResolver, 'path' | 'cid'>,
-    now = machineTime,
   ) {
-    this.#now = now
-    this.#cell = cell
+    this.finder = new Finder(node, own, proofs)
+    this.#node = node
+    this.#cell = node.membership.self.cell
     this.#own = own
     this.#proofs = proofs
     this.#ipns = ipns
@@ -46,65 +64,218 @@ export class Resolver {
     return cell === this.#cell ? name : `${cell}/${name}`
   }
 
-  /** Returns the name with which a path begins, as `called` spells it. */
+  /** Returns the name with which a path begins, as `called` spells it. Call it only on a full node. */
   nameIn(path: string): string {
     if (ipnsPath(path) !== undefined) return this.called(path)
-    const [first = '', second] = trimmed(path)
-    const isOfCell = second !== undefined && this.#own?.get(first) === undefined && this.#proofs.isCell(first)
-    return this.called(isOfCell ? `${first}/${second}` : first)
+    const [first, second] = segmentsOf(path)
+    const isOfCell =
+      isExplicit(path) &&
+      second !== undefined &&
+      !isSetName(this.#node.cellState!.tree, first) &&
+      this.#proofs.isCell(first)
+    return withoutStep(isOfCell ? this.called(`${first}/${second}`) : first).name
   }
 
-  /** The CID that a name stands for, as it is known here or proved by its cell or key; undefined for none. */
+  /** The CID that a set name stands for, as it is known here or proved by its cell or key; undefined for none. */
   async newest(text: string, signal: AbortSignal): Promise<string | undefined> {
     if (ipnsPath(text) !== undefined) return this.#ipns.cid(text, signal)
-    return (await this.#find(...this.parts(text), signal))?.[0][0]
-  }
-
-  /**
-   * Sees all that the own cell has agreed on before.
-   *
-   * @param call - its signal is read only for names of others, because a call creates its signal on first use
-   * @throws {CodedError} E_NAME_UNKNOWN, E_CELL_UNKNOWN, E_NAME_UNPROVEN
-   */
-  async read(text: string, call: { readonly signal: AbortSignal }, stale = false): Promise<Versions> {
-    const [key] = ipnsPath(text) ?? []
-    if (key !== undefined)
-      return [[await this.#ipns.cid(text, call.signal, { isFresh: true }), keyIn(key).toString(), this.#now()]]
     const [cell, name] = this.parts(text)
-    if (cell === this.#cell && this.#own !== undefined) return this.#own.read(name, stale)
-    return (await this.#proofs.find(cell, name, call.signal)) ?? refuseUnknown(cell, name)
+    if (cell === this.#cell) return newestOfSet(this.#node.cellState!.tree, name)
+    return (await this.#proofs.find(cell, name, signal))?.[0][0]
   }
 
   /**
-   * As this node has applied it, or as another cell has last attested it.
+   * Resolves `[@]NAME[~N][/path]`, `@CELL/NAME[~N][/path]` or `/ipns/KEY[/path]`. A set name of the own cell comes before
+   * a cell, so that no new cell can take its place.
    *
-   * @param text - `@NAME[/path]`, `@CELL/NAME[/path]` or `/ipns/KEY[/path]`; a name of the own cell comes first, so that
-   *   no new cell can take its place
-   * @returns `CID[/path]`
+   * @throws {CodedError} E_NAME_UNKNOWN, E_CID_INVALID, E_VERSION_UNKNOWN, E_NAME_UNPROVEN, E_NO_QUORUM, E_FORBIDDEN
    */
-  async path(text: string, signal: AbortSignal): Promise<string> {
-    if (ipnsPath(text) !== undefined) return this.#ipns.path(text, signal)
-    const [first = '', ...rest] = trimmed(text)
-    const own = await this.#find(this.#cell, first, signal)
-    if (own !== undefined) return [own[0][0], ...rest].join('/')
-    const [second, ...below] = rest
-    if (second === undefined || !this.#proofs.isCell(first))
+  async resolve(question: Question): Promise<Resolved> {
+    const { text, at, caller, signal } = question
+    const found = await this.#find(question)
+    if (found === undefined) {
+      demandToRead(caller, isExplicit(text) ? 'set' : 'pin', plainName(text.trim()))
+      signal.throwIfAborted()
+      return this.#refuse(text)
+    }
+    if (at === undefined || found.name !== undefined) return found
+    throw new CodedError('E_INVALID_INPUT', `${text} is no name with versions, so --at does not apply`, {
+      hint: '`kairos name ls` lists the names',
+    })
+  }
+
+  async #find(question: Question): Promise<Resolved | undefined> {
+    const { text, at, caller, signal } = question
+    const path = isNamed(text) ? undefined : contentPath(text)
+    if (path !== undefined) return { path, kind: 'pin' }
+    if (ipnsPath(text) !== undefined) {
+      demandToRead(caller, 'foreign', plainName(text.trim()))
+      return { path: await this.#ipns.path(text, signal), kind: 'foreign' }
+    }
+    const [own, [cell, second, ...below]] = [await this.finder.find(question), segmentsOf(text)]
+    if (own !== undefined || !isExplicit(text) || second === undefined) return own
+    if (!this.#proofs.isCell(cell)) return this.#lastOfLeft(question)
+    if (cell === this.#cell) return this.finder.find({ ...question, text: `@${[second, ...below].join('/')}` })
+    const { name, back } = withoutStep(second)
+    demandToRead(caller, 'foreign', `${cell}/${name}`)
+    try {
+      const choice = back > 0 || at !== undefined ? { back, at } : undefined
+      const [{ cid, number }] = (await this.#ofOtherCell(cell, name, choice && { limit: 1, ...choice }, signal))
+        .versions as [HistoryPage['versions'][0]]
+      return {
+        path: [cid, ...below].join('/'),
+        kind: 'foreign',
+        name: `${cell}/${name}`,
+        ...(number !== undefined && { number }),
+      }
+    } catch (error) {
+      if (back > 0 || at !== undefined) throw error
+      const isLastKnown = question.stale === true && codeOf(error) === 'E_NAME_UNPROVEN'
+      const kept = isLastKnown
+        ? await this.#lastKept(text, signal)
+        : await labelled(text.trim(), this.#node.operations.pins, signal).catch(() => undefined)
+      return kept ?? (await this.#lastOfLeft(question)) ?? Promise.reject(error as Error)
+    }
+  }
+
+  #refuse(text: string): never {
+    const [first, second] = segmentsOf(text)
+    const { name } = withoutStep(first)
+    if (isExplicit(text))
       return (
-        this.#own?.refuse(first, second === undefined ? [] : this.#proofs.otherCells()) ??
-        refuseUnknown(this.#cell, first)
+        this.#own?.refuse(name, second === undefined ? [] : this.#proofs.otherCells()) ??
+        refuseUnknown(this.#cell, name)
       )
-    const [[cid]] = (await this.#find(first, second, signal)) ?? refuseUnknown(first, second)
-    return [cid, ...below].join('/')
+    const nearest =
+      second !== undefined && this.#proofs.isCell(first) ? `@${text}` : name.trim() && this.#own?.nearest(name)
+    const isWitness = this.#node.membership.self.role === 'witness'
+    const why = isWitness ? 'a witness cannot know whether its cell has that name' : 'nothing has that name'
+    const hint = isWitness
+      ? 'give the CID, or ask a full or light node'
+      : 'give CID, CID/path or a name; `kairos name ls` and `kairos pin ls` list them'
+    throw new CodedError(
+      'E_CID_INVALID',
+      `"${text.trim().slice(0, 255)}" is not a CID, and ${why}`,
+      nearest ? suggestName(nearest) : { hint },
+    )
   }
 
-  async #find(cell: string, name: string, signal: AbortSignal): Promise<Versions | undefined> {
-    if (cell === this.#cell && this.#own !== undefined) return this.#own.get(name)
-    return this.#proofs.find(cell, name, signal)
+  /**
+   * Returns a page of the versions of `NAME`, `CELL/NAME` or `/ipns/KEY`. It sees all that the own cell has agreed on before.
+   *
+   * @throws {CodedError} E_NAME_UNKNOWN, E_CELL_UNKNOWN, E_NAME_UNPROVEN, E_FORBIDDEN
+   */
+  async history(text: string, paging: Paging, asker: Asker): Promise<HistoryPage> {
+    const { caller } = asker
+    const [key] = ipnsPath(text) ?? []
+    if (key !== undefined) {
+      demandToRead(caller, 'foreign', plainName(text))
+      const cid = await this.#ipns.cid(text, asker.signal, { isFresh: true })
+      return pageOf(
+        historyOf(plainName(text), 'set', [{ cid, by: keyIn(key).toString(), time: this.#node.clock.now() }]),
+        paging,
+      )
+    }
+    const [cell, name] = this.parts(text)
+    const isOfOther = cell !== this.#cell && this.#proofs.isCell(cell)
+    const spellings = isOfOther
+      ? []
+      : new Set([plainName(text), text, ...(cell === this.#cell ? [name] : [])].map(usualName))
+    for (const spelt of spellings)
+      for (const { name: one, back } of [
+        { name: spelt, back: 0 },
+        ...(withoutStep(spelt).back > 0 ? [withoutStep(spelt)] : []),
+      ]) {
+        const page = await this.ofOwnCell(one, { ...paging, ...(back > 0 && { back }) }, asker)
+        if (page !== undefined) return page
+      }
+    demandToRead(caller, isOfOther || !mayRead(caller, 'added', '') ? 'set' : 'added', plainName(text))
+    if (cell === this.#cell) return this.#own?.refuse(name) ?? refuseUnknown(cell, name)
+    const { name: foreign, back } = withoutStep(name)
+    return this.#ofOtherCell(cell, foreign, { ...paging, ...(back > 0 && { back }) }, asker.signal)
   }
-}
 
-/** Spaces around a pasted name are ignored, but spaces in a path below it are part of a file's name. */
-function trimmed(text: string): string[] {
-  const [first = '', ...rest] = text.trimStart().slice(1).split('/')
-  return [first.trimEnd(), ...rest]
+  /** @returns undefined if the cell has no such name, or an added one that the caller may not see */
+  async ofOwnCell(name: string, { stale = false, ...paging }: Paging, asker: Asker): Promise<HistoryPage | undefined> {
+    const { operations, cellState, membership } = this.#node
+    const { caller } = asker
+    const isShown = ({ kind }: Pick<History, 'kind'>): boolean => (
+      kind === 'set' && demandToRead(caller, kind, name),
+      mayRead(caller, kind, name)
+    )
+    const shown = (history: History | undefined) => (history && isShown(history) ? pageOf(history, paging) : undefined)
+    if (this.#own !== undefined) {
+      if (!stale) await cellState!.read()
+      return shown(await this.#own.history(name, asker.signal))
+    }
+    const { signal } = asker
+    const isLight = membership.self.role === 'light'
+    const withoutState = async (asksProof: boolean) =>
+      shown(await this.finder.withoutState(name, operations.pins, signal, asksProof))
+    if (!isLight) return (await withoutState(false)) ?? withoutState(true)
+    const ask = async (): Promise<HistoryPage | undefined> => {
+      const page = await callCell(
+        this.#node,
+        askHistory,
+        JSON.parse(JSON.stringify({ name, stale, ...paging })) as never,
+        { signal },
+      )
+      return page !== null && isShown(page) ? page : undefined
+    }
+    return untilUpdated(ask(), () => withoutState(true))
+  }
+
+  /**
+   * The newest version comes with a proof. The earlier ones are as a member of that cell tells them.
+   *
+   * @param paging - undefined asks only for the newest
+   */
+  async #ofOtherCell(
+    cell: string,
+    name: string,
+    paging: Paging | undefined,
+    signal: AbortSignal,
+  ): Promise<HistoryPage> {
+    const values = (await this.#proofs.find(cell, name, signal)) ?? refuseUnknown(cell, name)
+    const proved = historyOf(
+      `${cell}/${name}`,
+      'set',
+      values.map(([cid, by, time]) => ({ cid, by, time })),
+    )
+    if (paging === undefined) return pageOf(proved, { limit: 1 })
+    const { stale: _, ...wanted } = paging
+    const params = JSON.parse(
+      JSON.stringify({ name, ...wanted, proved: { cid: values[0][0], time: values[0][2] } }),
+    ) as never
+    const told = await untilUpdated(callCell(this.#node, askHistory, params, { cell, signal }), async () => null)
+    return told === null ? pageOf(proved, paging) : { ...told, name: proved.name }
+  }
+
+  /** Nobody can prove the name of a cell that has left, but this cell may have kept or followed it. */
+  async #lastOfLeft({ text, stale, caller, signal }: Question): Promise<Resolved | undefined> {
+    const [cell, name, ...below] = segmentsOf(text)
+    if (!hasLeftMesh(this.#node, cell)) return undefined
+    demandToRead(caller, 'foreign', `${cell}/${name}`)
+    const held = this.#node.cellState && follows.get(this.#node.cellState.tree, `${cell}/${name}`)?.held
+    const cid = (await this.#lastKept(`@${cell}/${name}`, signal))?.path ?? held
+    if (cid === undefined) return undefined
+    if (stale) return { path: [cid, ...below].join('/'), kind: 'foreign' }
+    throw new CodedError('E_NAME_UNPROVEN', `the cell ${cell} has left the mesh, so ${name} gets no new versions`, {
+      hint: `--stale reads the last version that this cell has, and \`kairos name set ${name} ${cid}\` continues it under a name of this cell`,
+    })
+  }
+
+  /** A cell that keeps the copies of `@CELL/NAME` can read the last one while that cell is away. */
+  async #lastKept(path: string, signal: AbortSignal): Promise<Resolved | undefined> {
+    const segments = path.trim().split('/')
+    const name = segments.splice(0, 2).join('/')
+    const found = await this.#node.operations.pins
+      .list({ name }, { limit: 1000, order: 'name' }, signal)
+      .catch(() => ({ pins: [] }))
+    const kept = found.pins
+      .filter((pin) => pin.name === name)
+      .map((pin) => ({ cid: pin.cid, at: new Map(notesIn(pin)).get(name) ?? 0 }))
+    const [last] = kept.sort((a, b) => b.at - a.at)
+    return last && { path: [last.cid, ...segments].join('/'), kind: 'foreign' }
+  }
 }

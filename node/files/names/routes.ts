@@ -1,15 +1,28 @@
 import { z } from 'zod'
+import { PIN_WRITERS } from '../../base/host/member-limit.ts'
 import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { BYTES_TYPE, defineRoute } from '../../base/http/route.ts'
-import { stale, cidPath } from '../../base/http/shapes.ts'
+import { atParam, stale, cidPath } from '../../base/http/shapes.ts'
 import { shareParam, shareRights } from '../../mesh/shares/index.ts'
-import { markRights, keepersParam, askedName, followRow, plainName } from '../pins/index.ts'
 import {
+  addition,
+  allowEmpty,
+  keepParam,
+  pinOptions,
+  markRights,
+  keepersParam,
+  askedName,
+  followRow,
+  plainName,
+} from '../pins/index.ts'
+import {
+  anyName,
+  nameKeepDocument,
+  nameRemovalDocument,
   givenName,
   importedDocument,
   nameDocument,
   nameExportRow,
-  nameHistoryDocument,
   nameImportDocument,
   nameListDocument,
   nameSetDocument,
@@ -17,10 +30,20 @@ import {
   unpublishedDocument,
 } from './schemas.ts'
 
-/** Names in one `import`: with all their versions they fit the body of a request. */
+/** The rows of one `import`, and their versions together, fit the body of a request. */
 export const IMPORT_BATCH = 100
 /** An IPNS record in base64: those are no longer than 10 KiB. */
 const MAX_RECORD_CHARS = 13_656
+
+/** An added name takes the rights of pins, and a set name those of names. Only the handler knows which one is meant. */
+const READING = { action: 'name.read', orActions: ['pin.read'], resources: () => [] }
+const WRITING = {
+  action: 'name.set',
+  orActions: PIN_WRITERS,
+  resources: () => [],
+  peers: { from: 'cell', need: ['name.set', ...PIN_WRITERS] },
+} as const
+const FOR_READERS = { from: 'cell', need: ['name.read', 'pin.read'] } as const
 
 const was = z.string().min(1).max(256).exactOptional()
 
@@ -28,14 +51,13 @@ export const listNames = defineRoute({
   method: 'GET',
   path: '/api/v1/names',
   policy: 'read',
-  action: 'name.read',
-  resources: () => [],
-  peers: { from: 'cell' },
-  summary: 'Lists one page of the cell’s names, in sorted order.',
+  ...READING,
+  peers: FOR_READERS,
+  summary: 'Lists one page of the cell’s names, in sorted order, each with its newest version.',
   params: z.strictObject({
-    start: z.string().max(64).exactOptional().describe('Only names with this prefix'),
+    start: z.string().max(300).exactOptional().describe('Only names with this prefix'),
     limit: z.number().int().min(1).max(1000).default(100).describe('How many, up to 1000'),
-    after: z.string().min(1).max(64).exactOptional().describe('Continue after this name'),
+    after: z.string().min(1).max(300).exactOptional().describe('Continue after this name'),
     sharing: z.boolean().exactOptional().describe('Count the copies of shared names, and list what other cells share'),
     stale,
   }),
@@ -46,22 +68,10 @@ export const getName = defineRoute({
   method: 'GET',
   path: '/api/v1/names/get',
   policy: 'read',
-  action: 'name.read',
-  resources: ({ name }) => [plainName(name)],
-  summary: 'Returns the current value of a name.',
-  params: z.strictObject({ name: askedName, stale }),
+  ...READING,
+  summary: 'Returns the newest version of a name, or the one that NAME~1 or `at` chooses.',
+  params: z.strictObject({ name: askedName, at: atParam, stale }),
   answers: { document: nameDocument },
-})
-
-export const showNameHistory = defineRoute({
-  method: 'GET',
-  path: '/api/v1/names/history',
-  policy: 'read',
-  action: 'name.read',
-  resources: ({ name }) => [plainName(name)],
-  summary: 'Lists the past values of a name, newest first.',
-  params: z.strictObject({ name: askedName, stale }),
-  answers: { document: nameHistoryDocument },
 })
 
 export const setName = defineRoute({
@@ -75,13 +85,46 @@ export const setName = defineRoute({
     ...(params.with ? [{ action: 'pin.host', resource: ALL_RESOURCES }] : []),
   ],
   peers: { from: 'cell', isPreparedLocally: true },
-  summary: 'Points a name at content, and pins that content. If two changes conflict, the second is refused.',
+  summary:
+    'Pins content as the next version of a name, once a copy is held. If two changes conflict, the second is refused.',
   params: z.strictObject({
     name: givenName,
     cid: cidPath.describe('The new value: CID, CID/path or another @NAME'),
     was: was.describe('Change the name only if it has this CID now; `none` requires that the name is new'),
     share: shareParam,
     with: keepersParam,
+    keep: keepParam,
+    allowEmpty,
+    added: addition
+      .pick({ source: true, isNameGiven: true, bytes: true, files: true })
+      .exactOptional()
+      .describe('What `add` knows about the content'),
+    pin: z
+      .strictObject(pinOptions)
+      .pick({
+        name: true,
+        replicationMin: true,
+        replicationMax: true,
+        allocations: true,
+        metadata: true,
+        priority: true,
+      })
+      .exactOptional()
+      .describe('The options of its pin'),
+  }),
+  answers: { document: nameSetDocument },
+})
+
+export const revertName = defineRoute({
+  method: 'POST',
+  path: '/api/v1/names/revert',
+  policy: 'admin',
+  ...WRITING,
+  summary:
+    'Goes back to an earlier version, by default the one before the newest. Its content becomes the next version.',
+  params: z.strictObject({
+    name: anyName.describe('NAME, or NAME~2 for the version two before the newest'),
+    at: atParam,
   }),
   answers: { document: nameSetDocument },
 })
@@ -90,11 +133,36 @@ export const removeName = defineRoute({
   method: 'POST',
   path: '/api/v1/names/rm',
   policy: 'admin',
-  action: 'name.set',
-  resources: ({ name }) => [name],
-  peers: { from: 'cell' },
-  summary: 'Removes a name, and ends its claim on the content unless a pin follows the name.',
-  params: z.strictObject({ name: givenName, was: was.describe('Remove the name only if it has this CID now') }),
+  ...WRITING,
+  summary: 'Removes a name with all its versions, or drops one version. Content that has no other claim is unpinned.',
+  params: z.strictObject({
+    name: anyName.describe('NAME, or NAME~1 to drop only the version before the newest'),
+    at: atParam.describe('Drop only the version with this number, or of this time'),
+    was: was.describe('Remove it only if the name has this CID now'),
+  }),
+  answers: { document: nameRemovalDocument },
+})
+
+export const keepVersions = defineRoute({
+  method: 'POST',
+  path: '/api/v1/names/keep',
+  policy: 'admin',
+  ...WRITING,
+  summary: 'Sets how many versions a name keeps, and drops the others. The newest always stays.',
+  params: z.strictObject({
+    name: anyName,
+    keep: keepParam.unwrap().describe('A number of versions such as 5, a time such as 30d, or `all`'),
+  }),
+  answers: { document: nameKeepDocument },
+})
+
+export const renameName = defineRoute({
+  method: 'POST',
+  path: '/api/v1/names/mv',
+  policy: 'admin',
+  ...WRITING,
+  summary: 'Renames an added name, with all its versions.',
+  params: z.strictObject({ name: anyName, to: anyName.max(255).describe('The new name') }),
   answers: { document: nameDocument },
 })
 
@@ -110,7 +178,7 @@ export const listFollowed = defineRoute({
   answers: { rows: followRow },
 })
 
-export { followName, unfollowName } from '../pins/index.ts'
+export { followName, resolveName, showNameHistory, unfollowName } from '../pins/index.ts'
 
 export const proveName = defineRoute({
   method: 'GET',
@@ -204,9 +272,8 @@ export const exportNames = defineRoute({
   method: 'GET',
   path: '/api/v1/names/export',
   policy: 'read',
-  action: 'name.read',
-  resources: () => [],
-  peers: { from: 'cell' },
+  ...READING,
+  peers: FOR_READERS,
   summary: 'Exports every name with its versions, in the format that `import` accepts.',
   params: z.strictObject({ stale }),
   answers: { rows: nameExportRow },
@@ -217,7 +284,9 @@ export const importNames = defineRoute({
   path: '/api/v1/names/import',
   policy: 'admin',
   action: 'name.set',
-  resources: ({ rows }) => rows.map(({ name }) => name),
+  orActions: ['pin.write'],
+  resources: ({ rows }) =>
+    rows.map(({ name, kind }) => (kind === 'added' ? { action: 'pin.write', resource: ALL_RESOURCES } : name)),
   summary: 'Imports exported names. An existing name gets the CID as its next version.',
   params: z.strictObject({ rows: z.array(nameExportRow).max(IMPORT_BATCH) }),
   answers: { document: nameImportDocument },

@@ -1,18 +1,18 @@
 import { z } from 'zod'
-import { count, isoTime, names, staleMark } from '../../base/http/shapes.ts'
-import { copyTotal } from '../pins/index.ts'
-import { MAX_VERSIONS, NAME } from './commands.ts'
+import { count, isoTime, lineOfText, names, staleMark } from '../../base/http/shapes.ts'
+import { aboutName, listedVersion, copyTotal, keepParam, versionOutcome } from '../pins/index.ts'
+import { NAME } from './commands.ts'
+import { MAX_NAME_CHARS } from './model.ts'
 
 /** The schema of a name that is being set. A name that is looked up may be any text, and is then simply unknown. */
 export const givenName = z
   .string()
   .regex(NAME, 'must be 1 to 64 of a–z, 0–9, ".", "_" and "-", and begin with a letter or digit')
 
-const version = z.object({
-  cid: z.string(),
-  by: z.string().describe('Peer id of the node that received the request'),
-  time: isoTime,
-})
+/** The name of any file is a name. */
+export const anyName = lineOfText(MAX_NAME_CHARS).min(1)
+/** One line of an export has at most this many versions. */
+export const EXPORTED_AT_ONCE = 100
 
 const follows = z
   .object({ ipns: z.string(), sequence: z.string().describe('Of its record'), seen: isoTime })
@@ -21,7 +21,8 @@ const follows = z
 export const nameRow = z
   .object({
     name: z.string(),
-    ...version.shape,
+    ...aboutName,
+    ...listedVersion.shape,
     ipns: z.string().nullable().describe('The IPNS name under which it is published'),
     follows: follows.nullable(),
     total: copyTotal.exactOptional().describe('With `sharing`: the copies of a shared name, in all cells'),
@@ -61,6 +62,7 @@ export const nameSetDocument = nameDocument
   .extend({
     was: z.string().nullable().describe('The CID before; null where the name is new'),
     audience: z.array(z.string()).exactOptional().describe('The other cells that may read it, if there are any'),
+    version: versionOutcome.exactOptional(),
     heldBack: z.string().exactOptional().describe('Why the public pin that follows the name keeps its old version'),
   })
   .meta({ id: 'NameSetDocument' })
@@ -85,21 +87,39 @@ export const importedDocument = z
   .object({ name: z.string(), cid: z.string(), was: z.string().nullable(), follows })
   .meta({ id: 'ImportedDocument' })
 
-export const nameHistoryDocument = z
-  .object({ name: z.string(), versions: z.array(version).describe('The newest first'), names, stale: staleMark })
-  .meta({ id: 'NameHistoryDocument' })
+export const nameRemovalDocument = nameDocument
+  .extend({
+    dropped: count.exactOptional().describe('The number of versions that were dropped'),
+    now: z.string().nullable().exactOptional().describe('The CID that the name means now; null if it is gone'),
+    stillPinned: z
+      .array(z.string())
+      .exactOptional()
+      .describe('The first of their CIDs that the owner has also pinned, shared or published'),
+  })
+  .meta({ id: 'NameRemovalDocument' })
+export type NameRemovalDocument = z.output<typeof nameRemovalDocument>
+
+export const nameKeepDocument = nameDocument
+  .extend({
+    dropped: count.describe('The number of versions that were dropped'),
+    isWaiting: z.boolean().describe('Further versions go once the newest has its copies'),
+  })
+  .meta({ id: 'NameKeepDocument' })
+
+const anyTime = z.iso.datetime({ offset: true })
 
 /** A name in the file that `state export` writes: `type` tells it from a pin. */
 export const nameExportRow = z
   .strictObject({
     type: z.literal('name'),
-    name: givenName,
+    name: anyName,
+    kind: aboutName.kind.describe('Absent for the values of a set name that have no numbers'),
+    keep: keepParam,
+    hasNewer: z.literal(true).exactOptional().describe('A later line has newer versions of the name'),
     versions: z
-      .array(
-        z.strictObject({ cid: z.string().max(256), by: z.string().max(64), time: z.iso.datetime({ offset: true }) }),
-      )
+      .array(z.strictObject({ ...listedVersion.shape, time: anyTime, expires: anyTime.exactOptional() }))
       .min(1)
-      .max(MAX_VERSIONS)
+      .max(EXPORTED_AT_ONCE)
       .describe('The newest first'),
   })
   .meta({ id: 'NameExportRow' })

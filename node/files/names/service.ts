@@ -1,27 +1,33 @@
-import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
-import { notInCell } from '../../mesh/cell/index.ts'
-import { hasLeftMesh } from '../../mesh/membership/index.ts'
-import type { NameResolver } from '../content/index.ts'
+import { isNamed } from '../../../protocols/shared/content-path.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
+import { warning, type Finding } from '../../base/host/findings.ts'
+import { holds } from '../../base/host/member-limit.ts'
+import { READERS } from '../../base/host/query-topic.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { acceptsStale, callerOf } from '../../base/http/call-signals.ts'
+import { acceptsStale, callerOf, isOfCall } from '../../base/http/call-signals.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import type { Handler } from '../../base/http/serve.ts'
-import { listSharedNames } from './peer-routes.ts'
-import { demandNameIn } from './named-paths.ts'
+import { notInCell } from '../../mesh/cell/index.ts'
+import { agreedNames, timeOf, type PinNames, type PinVersions } from '../pins/index.ts'
 import { AttestedStates } from './attested-states.ts'
-import { agreedNames, NAME } from './commands.ts'
-import { createHandlers, rowOf } from './handlers.ts'
-import { follows, whenAddedAs, type PinNames, type PinOperations } from '../pins/index.ts'
-import { createFollowing, isForeignName } from './follow-service.ts'
+import { CellNames } from './cell-names.ts'
+import { NAME } from './commands.ts'
+import { createFollowing, isForeignName, type MakeSet } from './follow-service.ts'
+import type { NameParts } from './handlers.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
 import { createIpns } from './ipns/service.ts'
-import { NameClaims } from './name-claims.ts'
-import { OwnNames } from './own-names.ts'
+import { isSetName } from './model.ts'
+import type { OwnNames } from './own-names.ts'
+import { askHistory, findName, listSharedNames } from './peer-routes.ts'
+import { VersionsOfPins } from './pin-versions.ts'
 import { NameProofs, partsOf, rootIn, type Question } from './proofs.ts'
 import { Resolver } from './resolver.ts'
 import type * as routes from './routes.ts'
 import { mayReadName } from './sharing.ts'
+
+/** `doctor` names the old versions once the store has less than this share of its room left. */
+const LEAST_FREE = 0.1
 
 /** What names provides to other features. */
 export interface Names extends PinNames {
@@ -34,81 +40,157 @@ export interface Names extends PinNames {
   ipns: IpnsNames
 }
 
-/** The names of this node's cell, and `@NAME` wherever a CID may stand. */
+/** The names of this node's cell, and a name wherever a CID may stand. */
 export function create(node: NodeContext): RunningFeature<Names> {
-  const { membership, cellState } = node
-  const { peerId: self, cell } = membership.self
-  const nameOf = (peerId: string): string => membership.member(peerId)?.name ?? peerId
+  const { cellState } = node
   const states = cellState && new AttestedStates(cellState)
   const proofs = new NameProofs(node, states)
-  const known = cellState && new OwnNames(cellState, self, nameOf, (name) => proofs.isCell(name))
-  const own = (): OwnNames => {
-    if (known === undefined) throw notInCell(node)
-    return known
+  const names = cellState && new CellNames(node, cellState, (name) => proofs.isCell(name))
+  const inCell = (): CellNames => {
+    if (names === undefined) throw notInCell(node)
+    return names
   }
-  const claims = cellState && new NameClaims(node, cellState)
-  const ipns = createIpns(node, known)
-  const resolver = new Resolver(cell, known, proofs, ipns.resolver, node.clock.now)
-  const following = createFollowing(node, resolver, ipns.lookup, claims)
+  const makeSet = makingSet(inCell)
+  const ipns = createIpns(node, names?.own, makeSet)
+  const resolver = new Resolver(node, names?.own, proofs, ipns.resolver)
+  const following = createFollowing(node, resolver, ipns.lookup, makeSet)
+  const versions = names && new VersionsOfPins(names)
   async function* pathRows(key: string, root: unknown, isHidden = false): AsyncGenerator<unknown> {
     yield* partsOf((await states?.proveEntry(key, rootIn(root), isHidden)) ?? [])
   }
+  const ask = (text: string, signal: AbortSignal, how = {}) =>
+    resolver.resolve({ text, stale: acceptsStale(signal), caller: callerOf(signal), signal, ...how })
   let end = (): void => undefined
   return {
     provides: {
       proveEntry: async (key, root) => states?.proveEntry(key, root) ?? [],
       pathIn: (question, signal) => proofs.path(question, signal),
       pathRows,
-      resolvePath: resolvingPaths(node, resolver),
+      // Work that serves no call may have its text from a peer, so only `@` makes that a name.
+      resolvePath: async (text, signal, at) =>
+        isNamed(text) || isOfCall(signal) ? (await ask(text, signal, { at })).path : text,
+      async meant(text, signal) {
+        const { path, name, kind } = await ask(text, signal, { mayBeOld: true })
+        return { path, name: kind === 'foreign' ? undefined : name }
+      },
       isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
       ipns: ipns.lookup,
-      ...forPins(node, known, proofs),
+      versions,
+      ...forPins(node, names?.own, proofs),
     },
-    handlers: [...ipns.handlers, ...(cellState ? [serveShared(node)] : [])],
-    tasks: [...following.tasks, ...(ipns.tasks ?? []), ...(claims ? [claims.task] : [])],
+    handlers: [...ipns.handlers, ...(cellState ? servePeers(node, resolver) : [])],
+    tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {
       end = states?.start() ?? end
-      claims?.errands.start()
+      names?.start()
     },
     async stop() {
       end()
-      await claims?.errands.stop()
+      await names?.stop()
     },
     onRewind: async (generation) => ipns.onRewind?.(generation),
-    checks: async () => [...following.checks(), ...((await ipns.checks?.()) ?? [])],
-    answers: {
-      async *names({ name, root, limit, after, current }, { peer }) {
-        const isVisible = (one: string): boolean => peer === undefined || mayReadName(node, peer.toString(), one)
-        if (root === undefined)
-          return yield* (known?.newest({ limit, after }, isVisible) ?? []).map((one) => rowOf(...one))
-        const asked = String(name)
-        if (current === true && isVisible(asked)) await states?.requireRecent(asked, rootIn(root), node.clock.now())
-        yield* pathRows(agreedNames.keyOf(asked), root, !isVisible(asked))
-      },
-    },
-    serveRoutes: (route: typeof routes) => [
-      ...createHandlers(route, node, { own, claims, proofs, resolver, ipns, nameOf }),
-      ...following.serveRoutes(route),
-      ...ipns.serveRoutes(route),
+    checks: async () => [
+      ...following.checks(),
+      ...(names?.migration.findings() ?? []),
+      ...(await checkRoom(node, versions)),
+      ...((await ipns.checks?.()) ?? []),
     ],
+    answers: { names: answerNames(node, states, pathRows) },
+    serveRoutes: (route: typeof routes) => serveAll(route, { node, inCell, proofs, resolver, ipns }, [following, ipns]),
   }
+}
+
+async function serveAll(
+  route: typeof routes,
+  parts: NameParts,
+  others: { serveRoutes(route: typeof routes): Handler[] }[],
+): Promise<Handler[]> {
+  const [{ reading }, { changing }] = await Promise.all([import('./handlers.ts'), import('./changes.ts')])
+  const isLight = parts.node.membership.self.role === 'light'
+  // Of two handlers of a route, the later one counts.
+  const asLightClient = isLight ? (await import('./light-clients.ts')).changingAsLightClient(route, parts.node) : []
+  return [
+    ...reading(route, parts),
+    ...changing(route, parts),
+    ...asLightClient,
+    ...others.flatMap((one) => one.serveRoutes(route)),
+  ]
+}
+
+/** Answers the query `names`: with a root it proves one name, and otherwise it lists the set names. */
+function answerNames(
+  node: NodeContext,
+  states: AttestedStates | undefined,
+  pathRows: (key: string, root: unknown, isHidden: boolean) => AsyncIterable<unknown>,
+): NonNullable<RunningFeature['answers']>[string] {
+  const { membership } = node
+  return async function* ({ name, root, limit, after, current }, { peer }) {
+    const isVisible = (one: string): boolean => peer === undefined || mayReadName(node, peer.toString(), one)
+    if (root === undefined) return yield* setNames(node, { limit, after }, isVisible)
+    const [asked, reader] = [String(name), peer && membership.member(peer)?.cell]
+    const isEarly =
+      reader && reader !== membership.self.cell && (await states?.isBeforeShare(asked, rootIn(root), reader))
+    const isShown = isVisible(asked) && !isEarly
+    if (current === true && isShown) await states?.requireRecent(asked, rootIn(root), node.clock.now())
+    yield* pathRows(agreedNames.keyOf(asked), root, !isShown)
+  }
+}
+
+function makingSet(inCell: () => CellNames): MakeSet {
+  return async (name, asker) => {
+    const { node, cell, own } = inCell()
+    await cell.read()
+    if (isSetName(cell.tree, name)) return
+    const { cid } = (await own.history(name, asker.signal))?.versions().next().value ?? own.refuse(name)
+    requireSettable(name)
+    await node.api.call((await import('./routes.ts')).setName, { name, cid, was: cid }, asker)
+  }
+}
+
+function requireSettable(name: string): void {
+  if (NAME.test(name)) return
+  throw new CodedError('E_INVALID_INPUT', `"${name}" cannot be the name of shared, followed or published content`, {
+    hint: 'give it a name with up to 64 of a–z, 0–9, ".", "_" and "-", with --name or `kairos name mv`',
+  })
+}
+
+/** One page of the set names as it was applied here. What a peer asks is brought into bounds. */
+function setNames(
+  { cellState }: NodeContext,
+  { limit, after }: Record<string, unknown>,
+  isVisible: (name: string) => boolean,
+) {
+  const most = Math.min(Math.max(1, Math.trunc(Number(limit ?? 100)) || 1), 1000)
+  const all = cellState
+    ? agreedNames.entries(cellState.tree, typeof after === 'string' ? after : undefined)
+    : [].values()
+  return all
+    .filter(([name]) => isVisible(name))
+    .take(most)
+    .map(([name, [newest]]) => ({ name, cid: newest![0], by: newest![1], time: timeOf(newest![2]) }))
+}
+
+async function checkRoom({ content }: NodeContext, versions: PinVersions | undefined): Promise<Finding[]> {
+  if (versions === undefined) return []
+  const { freeBytes, totalBytes } = await content.space()
+  const remedy = freeBytes < LEAST_FREE * totalBytes ? versions.adviseOnRoom() : undefined
+  return remedy === undefined
+    ? []
+    : [warning('old versions', 'the store is nearly full, and keeps earlier versions of names', remedy)]
 }
 
 function forPins(
   node: NodeContext,
   own: OwnNames | undefined,
   proofs: NameProofs,
-): Omit<PinNames, 'resolvePath' | 'isForeign' | 'ipns'> {
+): Pick<PinNames, 'checkNew' | 'set' | 'untilReadable' | 'sharedBy'> {
   return {
     checkNew(name) {
       own?.checkNew(name)
-      if (NAME.test(name)) return
-      throw new CodedError('E_INVALID_INPUT', `"${name}" cannot be the name of shared content`, {
-        hint: 'give --name with up to 64 of a–z, 0–9, ".", "_" and "-"',
-      })
+      requireSettable(name)
     },
     async set(change, { caller, signal }) {
-      await node.api.call((await import('./routes.ts')).setName, change, { caller, signal })
+      return (await node.api.call((await import('./routes.ts')).setName, change, { caller, signal })).document.version
     },
     async untilReadable(name, signal) {
       // A light node cannot tell whether the attested version is the newest.
@@ -122,64 +204,22 @@ function forPins(
   }
 }
 
-function serveShared(node: NodeContext): Handler {
-  return servePeer(listSharedNames, async ({ params, signal }, { peerId }) =>
-    (await import('./shared-names.ts')).sharedWith(node, peerId, params.start, signal),
-  )
-}
-
-function refuseCutOff(path: string, cause: unknown): never {
-  throw new CodedError('E_NO_QUORUM', `${path} may have a newer version, because ${messageOf(cause)}`, {
-    hint: 'start the voters that are away; `cat`, `get`, `ls` and `stat` read the last known version with --stale',
-  })
-}
-
-function resolvingPaths(node: NodeContext, resolver: Resolver): NameResolver {
-  const { membership, cellState, operations } = node
-  return async (path, signal) => {
-    demandNameIn(callerOf(signal), membership.self.cell, path)
-    // The name of another cell or of an IPNS key comes with a proof, whatever this node has missed of its own cell.
-    if (cellState !== undefined && !acceptsStale(signal) && !resolver.nameIn(path).includes('/'))
-      await cellState.requireCurrent()?.catch((cause) => refuseCutOff(path, cause))
-    try {
-      return await resolver.path(path, signal)
-    } catch (error) {
-      const isLastKnown = acceptsStale(signal) && codeOf(error) === 'E_NAME_UNPROVEN'
-      const find = isLastKnown ? lastKept : pinCalled
-      const found = (await find(operations.pins, path.trim(), signal)) ?? (await lastOfLeft(node, path.trim(), signal))
-      return found ?? Promise.reject(error as Error)
-    }
-  }
-}
-
-/** Nobody can prove the name of a cell that has left, but this cell may have kept or followed it. */
-async function lastOfLeft(node: NodeContext, path: string, signal: AbortSignal): Promise<string | undefined> {
-  const [cell = '', name, ...below] = path.slice(1).split('/')
-  if (!path.startsWith('@') || name === undefined || !hasLeftMesh(node, cell)) return undefined
-  const held = node.cellState && follows.get(node.cellState.tree, `${cell}/${name}`)?.held
-  const cid = (await lastKept(node.operations.pins, `@${cell}/${name}`, signal)) ?? held
-  if (cid === undefined || acceptsStale(signal)) return cid && [cid, ...below].join('/')
-  throw new CodedError('E_NAME_UNPROVEN', `the cell ${cell} has left the mesh, so ${name} gets no new versions`, {
-    hint: `--stale reads the last version that this cell has, and \`kairos name set ${name} ${cid}\` continues it under a name of this cell`,
-  })
-}
-
-/** A pin may be called by its own name, and that may begin with @ too, as those of npm packages do. */
-async function pinCalled(pins: PinOperations, name: string, signal: AbortSignal): Promise<string | undefined> {
-  const page = { limit: 2, order: 'name' } as const
-  const found = await pins.list({ name }, page, signal).catch(() => ({ pins: [] }))
-  const [pin, ...others] = found.pins.filter(
-    (one) => one.name === name && !one.claims?.some(({ kind }) => kind === 'host'),
-  )
-  return others.length === 0 ? pin?.cid : undefined
-}
-
-/** A cell that keeps the copies of `@CELL/NAME` can read the last one while that cell is away. */
-async function lastKept(pins: PinOperations, path: string, signal: AbortSignal): Promise<string | undefined> {
-  const segments = path.split('/')
-  const name = segments.splice(0, 2).join('/')
-  const found = await pins.list({ name }, { limit: 1000, order: 'name' }, signal).catch(() => ({ pins: [] }))
-  const versions = found.pins.filter((pin) => pin.name === name)
-  const [last] = versions.sort((a, b) => (whenAddedAs(b, name) ?? 0) - (whenAddedAs(a, name) ?? 0))
-  return last && [last.cid, ...segments].join('/')
+function servePeers(node: NodeContext, resolver: Resolver): Handler[] {
+  return [
+    servePeer(listSharedNames, async ({ params, signal }, { peerId }) =>
+      (await import('./shared-names.ts')).sharedWith(node, peerId, params.start, signal),
+    ),
+    servePeer(
+      findName,
+      async ({ params, caller, signal }) => (await resolver.finder.find({ ...params, caller, signal })) ?? null,
+    ),
+    servePeer(askHistory, async ({ params, caller, signal }, peer) => {
+      const { name, proved: _proved, ...paging } = params
+      const isOfCell = peer.cell === node.membership.self.cell && READERS.includes(peer.role)
+      if (isOfCell) return (await resolver.ofOwnCell(name, paging, { caller, signal })) ?? null
+      return holds(peer.allow, ['name.read'])
+        ? (await import('./shared-names.ts')).historyFor(node, peer, params)
+        : null
+    }),
+  ]
 }

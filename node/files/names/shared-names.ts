@@ -1,11 +1,16 @@
 // Lists the names that cells share with each other. A list only informs: reading a name still takes its proof.
+import type { Member } from '../../../protocols/admission/types.ts'
+import type { ParamsOf } from '../../base/http/route.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { callCell } from '../../mesh/calls/index.ts'
 import { audienceOfAll, sharesOfKind } from '../../mesh/shares/index.ts'
-import { timeOf, totalOf } from '../pins/index.ts'
-import { agreedNames } from './commands.ts'
-import { listSharedNames, MAX_LISTED } from './peer-routes.ts'
+import { firstVersionOf, firstVersions, timeOf, totalOf, type HistoryPage, type VersionRow } from '../pins/index.ts'
+import { agreedNames } from '../pins/index.ts'
+import { historyOf, pageOf, type Listed } from './history.ts'
+import { unnumberedValues } from './migration/values.ts'
+import { isSetName, newestOf, versionsOf } from './model.ts'
+import { listSharedNames, MAX_LISTED, type askHistory } from './peer-routes.ts'
 import type { SharedRow } from './schemas.ts'
 import { KIND, mayReadName } from './sharing.ts'
 
@@ -23,6 +28,39 @@ export async function withTotal<Row extends { cid: string }>(
     (found) => ({ ...row, total: totalOf(found) }),
     () => row,
   )
+}
+
+/** Versions with the same bytes have the same copies, so their holders are asked once. */
+export async function withTotals(
+  node: NodeContext,
+  rows: readonly VersionRow[],
+  signal: AbortSignal,
+): Promise<VersionRow[]> {
+  const [left, totals] = [[...new Set(rows.map(({ cid }) => cid))], new Map<string, Pick<VersionRow, 'total'>>()]
+  while (left.length > 0)
+    for (const { cid, ...total } of await Promise.all(
+      left.splice(0, 32).map((one) => withTotal(node, { cid: one }, signal)),
+    ))
+      totals.set(cid, total)
+  return rows.map((row) => ({ ...row, ...totals.get(row.cid) }))
+}
+
+/** Returns the versions from the first that a cell may read up to the one that it has proved, or null if it may read none. */
+export function historyFor(
+  node: NodeContext,
+  { peerId, cell }: Member,
+  { name, proved, stale: _stale, ...paging }: ParamsOf<typeof askHistory>,
+): HistoryPage | null {
+  const { tree } = node.cellState!
+  if (!isSetName(tree, name) || !mayReadName(node, peerId, name) || unnumberedValues(tree, name).length > 0) return null
+  const first = Math.min(firstVersionOf(firstVersions(tree, name), cell), newestOf(tree, name)!.number)
+  const readable: Listed[] = []
+  for (const { number, cid, by, time, bytes, files } of versionsOf(tree, name)) {
+    if (number < first) break
+    if (readable.length > 0 || (cid === proved?.cid && time === proved.time))
+      readable.push({ number, cid, by, time, bytes, files })
+  }
+  return readable.length === 0 ? null : pageOf(historyOf(name, 'set', readable), paging)
 }
 
 /** Answers another cell. */

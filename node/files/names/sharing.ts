@@ -5,7 +5,7 @@ import { MESH, mayRead, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { audienceOf, sharesOfKind } from '../../mesh/shares/index.ts'
 import { isWhollyPublic, publishesAll } from '../pins/index.ts'
-import { agreedNames } from './commands.ts'
+import { agreedNames } from '../pins/index.ts'
 import { publications } from './ipns/commands.ts'
 
 export const KIND = 'name'

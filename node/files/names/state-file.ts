@@ -29,7 +29,7 @@ export class NameImport {
   imported = 0
   readonly #client: Client
   #line = 1
-  #batch: { line: number; row: NameExportRow }[] = []
+  readonly #rows: { line: number; row: NameExportRow }[] = []
 
   constructor(client: Client) {
     this.#client = client
@@ -45,13 +45,12 @@ export class NameImport {
       const end = Math.max(text.lastIndexOf('\n'), text.lastIndexOf('\r', text.length - 2)) + 1
       const isWhole = end > 0 || text.length > MAX_LINE_BYTES
       rest = isWhole && end > 0 ? text.slice(end) : isWhole ? '' : text
-      if (isWhole) yield await this.#without(end > 0 ? text.slice(0, end) : text)
+      if (isWhole) yield this.#without(end > 0 ? text.slice(0, end) : text)
     }
-    yield await this.#without(rest)
-    await this.#send()
+    yield this.#without(rest)
   }
 
-  async #without(text: string): Promise<Uint8Array> {
+  #without(text: string): Uint8Array {
     if (!MAY_BE_NAME.test(text)) {
       this.#line += text.split(LINE_END).length - 1
       return Buffer.from(text, 'latin1')
@@ -61,7 +60,6 @@ export class NameImport {
       const isLineEnd = at % 2 === 1
       if (isLineEnd) this.#line += 1
       kept.push(isLineEnd || !this.#isName(part) ? part : '')
-      if (this.#batch.length === IMPORT_BATCH) await this.#send()
     }
     return Buffer.from(kept.join(''), 'latin1')
   }
@@ -70,7 +68,7 @@ export class NameImport {
     const row = MAY_BE_NAME.test(text) ? jsonOf(text) : undefined
     if (row?.type !== 'name') return false
     const parsed = nameExportRow.safeParse(withUsualTimes(row))
-    if (parsed.success) this.#batch.push({ line: this.#line, row: parsed.data })
+    if (parsed.success) this.#rows.push({ line: this.#line, row: parsed.data })
     else {
       const [issue] = parsed.error.issues
       this.#refuse(this.#line, 'E_PARAMETER', `${issue?.path.join('.')}: ${issue?.message}`)
@@ -78,9 +76,17 @@ export class NameImport {
     return true
   }
 
-  async #send(): Promise<void> {
-    const batch = this.#batch.splice(0)
-    if (batch.length === 0) return
+  /** Call this once the pins are imported, because the versions take their claims over. */
+  async send(): Promise<void> {
+    for (let from = 0; from < this.#rows.length;) {
+      let [to, versions] = [from, 0]
+      while (to < this.#rows.length && to - from < IMPORT_BATCH && versions < 10 * IMPORT_BATCH)
+        versions += this.#rows[to++]!.row.versions.length
+      await this.#sendBatch(this.#rows.slice(from, (from = to)))
+    }
+  }
+
+  async #sendBatch(batch: { line: number; row: NameExportRow }[]): Promise<void> {
     const { imported, refused, replaced = [] } = await this.#set(batch.map(({ row }) => row))
     this.imported += imported
     const lineOf = (name: string): number => batch.find(({ row }) => row.name === name)?.line ?? 0

@@ -1,13 +1,15 @@
 import type { CID } from 'multiformats/cid'
-import type { AgreedPin, Claim } from '../../../consensus/cell-state/index.ts'
+import type { AgreedPin, Claim, Tree } from '../../../consensus/cell-state/index.ts'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { claimantOf, isImplied, OWNER, termsOf, type ClaimedPin, type PinRequest } from './claims/claims.ts'
+import { claimsOn } from './claims/claims-on.ts'
+import { asShown, shownNamesOn } from './claims/version-claims.ts'
 import { splitFileName } from './marks/file-name.ts'
 import { givenMetadata } from './marks/marks.ts'
 import type { PinClaim, PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 
 /** Builds the document of a pin that users see. */
-export function documentOf(pin: AgreedPin, claims: readonly Claim[], nameOf: (peerId: string) => string): PinDocument {
+export function documentOf(tree: Tree, pin: AgreedPin, nameOf: (peerId: string) => string): PinDocument {
   return {
     cid: pin.cid,
     name: pin.name,
@@ -16,14 +18,23 @@ export function documentOf(pin: AgreedPin, claims: readonly Claim[], nameOf: (pe
     replicationMax: pin.max,
     allocations: [...pin.allocations],
     expires: pin.expires === undefined ? null : timeOf(pin.expires),
-    ...splitFileName(givenMetadata(pin)),
+    ...namesOfPin(tree, pin),
     origins: [...pin.origins],
     owner: pin.owner,
     priority: pin.priority,
     created: timeOf(pin.created),
     names: namesOf([...pin.allocations, pin.owner], nameOf),
-    ...shownClaims(claims),
+    ...shownClaims(asShown(tree, pin.cid, claimsOn(tree, pin))),
   }
+}
+
+/** The fields of a document that tell under which names the content is a version. */
+export function namesOfPin(tree: Tree, pin: AgreedPin): Pick<PinDocument, 'metadata' | 'fileName' | 'added'> {
+  const [noted, named] = [splitFileName(givenMetadata(pin)), shownNamesOn(tree, pin.cid)]
+  if (named.length === 0) return noted
+  const fileName = noted.fileName ?? named.find(([name]) => name !== pin.name)?.[0]
+  const added = { ...Object.fromEntries(named.map(([name, time]) => [name, timeOf(time)])), ...noted.added }
+  return { metadata: noted.metadata, ...(fileName !== undefined && { fileName }), added }
 }
 
 /** The field `claims` of a document. */

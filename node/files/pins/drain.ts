@@ -2,7 +2,7 @@ import { isDraining, pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../c
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { featureClaims, ownerOf } from './claims/owners.ts'
-import { claimsOn } from './claims/claim-edit.ts'
+import { claimsOn } from './claims/claims-on.ts'
 import type { CopyGuard } from './copies/guard.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 import type { PinCell, PinMesh } from './ports.ts'

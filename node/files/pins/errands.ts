@@ -35,6 +35,11 @@ export class Errands<Errand> {
     this.#task = new Task({ name: init.name, everyMs: EVERY_MS, run, isNeeded }, init.scheduler)
   }
 
+  /** False also while that is not known yet. */
+  get isEmpty(): boolean {
+    return !this.#isNeeded && this.#task.state.phase !== 'running'
+  }
+
   start(): void {
     this.#task.start()
   }

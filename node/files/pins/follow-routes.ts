@@ -6,7 +6,7 @@ import { markRights } from './marks/mark-rights.ts'
 import { plainName } from './plain-name.ts'
 import { markOptions, pinClaim, pinDocument, pinOptions, replicationOrder } from './schemas.ts'
 
-export const askedName = z.string().min(1).max(256).describe('NAME, CELL/NAME of another cell, or /ipns/…')
+export const askedName = z.string().min(1).max(320).describe('NAME, CELL/NAME of another cell, or /ipns/…')
 
 export const followRow = z
   .object({

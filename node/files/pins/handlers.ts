@@ -1,4 +1,4 @@
-import { isCid } from '../../../protocols/shared/content-path.ts'
+import { contentPath, isCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -33,7 +33,7 @@ export function create(node: NodeContext): RunningFeature {
     serveRoutes: async (route: typeof routes) => [
       (await import('./add/serve-adding.ts')).serveAdding(node),
       serve(route.listPins, async ({ params: { limit, after, order, local, stale, sizes, ...given }, signal }) => {
-        const [filter, where] = [local ? { ...given, local } : given, pageOf({ limit, after, order })]
+        const [filter, where] = [{ ...withNames(given), ...(local && { local }) }, pageOf({ limit, after, order })]
         const page = await reads(stale).list(filter, where, signal)
         const deferred = local || stale ? await deferredPins(node, filter, page) : []
         const found = page.pins.map((pin) => markedPin(node, pin))
@@ -63,7 +63,11 @@ export function create(node: NodeContext): RunningFeature {
         return local ? status : (await withTenantsTotals(node, [status], signal))[0]!
       }),
       serve(route.listPinStatuses, async ({ params: { limit, after, order, local, stale, ...filter }, signal }) => {
-        const page = await reads(stale).statuses(filter, { ...pageOf({ limit, after, order }), local }, signal)
+        const page = await reads(stale).statuses(
+          withNames(filter),
+          { ...pageOf({ limit, after, order }), local },
+          signal,
+        )
         const statuses = page.statuses.map((status) => markedStatus(node, status))
         return { ...page, statuses: local ? statuses : await withTenantsTotals(node, statuses, signal) }
       }),
@@ -75,6 +79,10 @@ export function create(node: NodeContext): RunningFeature {
     ],
     checks: () => checkPins(node),
   }
+}
+
+function withNames<Filter extends routes.PinFilter>(filter: Filter): Filter {
+  return filter.name === undefined ? filter : { ...filter, withNames: true }
 }
 
 /** A light node cannot tell without asking. */
@@ -104,9 +112,11 @@ async function deferredPins({ pins }: NodeContext, filter: routes.PinFilter, { n
 
 async function remove(
   node: NodeContext,
-  { params: { path, ...which }, signal }: Call<ParamsOf<typeof routes.removePin>>,
+  { params: { path: text, ...given }, signal }: Call<ParamsOf<typeof routes.removePin>>,
 ) {
-  const deferred = await node.pins?.deferred.cancel(pinCidOfText(path))
+  const { path, name } = contentPath(text) === undefined ? await node.use(pinNames).meant(text, signal) : { path: text }
+  const which = { ...given, dropsVersions: true, ...(name !== undefined && { name }) }
+  const deferred = await node.pins?.deferred.cancel(pinCidOfText(path), name)
   return pinsOf(node)
     .remove(path, signal, which)
     .catch((error: unknown) => {

@@ -1,18 +1,71 @@
 // What other features may import from this one.
 export { addContent } from './add/add-route.ts'
 export { expectationOf, randomBlocks, readerOf } from './audit/sample.ts'
-export { ClaimEdit, claimsOn } from './claims/claim-edit.ts'
+export { ClaimEdit } from './claims/claim-edit.ts'
+export { claimsOn } from './claims/claims-on.ts'
+export { asStored, claimAs, type LightCaller } from './claims/light-claims.ts'
+export {
+  asShown,
+  descending,
+  forgetVersionClaim,
+  namesOn,
+  noteVersionClaim,
+  repin,
+  termsOfVersions,
+  versionClaimsOn,
+} from './claims/version-claims.ts'
+export {
+  agreedNames,
+  firstVersionOf,
+  firstVersions,
+  MAX_LISTED,
+  MAX_NAMES_BYTES,
+  nameValuesSchema,
+  newestOfSet,
+  writeFirstVersions,
+  type NameValue,
+} from './marks/name-readers.ts'
+export { keepArgument, tellSurprises } from './cli/cli-versions.ts'
+export { parseKeep } from './keep.ts'
+export { untilUpdated } from './until-updated.ts'
+export type { PinFilter } from './routes.ts'
 export { editClaims, pinChangesOf } from './claims/claim-writer.ts'
-export { byName, claimOf, described, OWNER, withAtLeast, withClaim, without } from './claims/claims.ts'
-export { requireOwnersRights, type ChangeValidator } from './claims/owners.ts'
+export {
+  ADDING,
+  byAdding,
+  byLightNode,
+  byName,
+  claimOf,
+  described,
+  isOfLightNode,
+  OWNER,
+  termsOf,
+  VERSIONS,
+  type Description,
+  type PinRequest,
+  withAtLeast,
+  withClaim,
+  without,
+} from './claims/claims.ts'
+export { featureClaims, requireOwnersRights, type ChangeValidator } from './claims/owners.ts'
 export { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from './cli/cli-flags.ts'
 export { showWaiting } from './cli/cli-waiting.ts'
 export { checkStored } from './copies/check-stored.ts'
 export { isHeldEnough } from './copies/release.ts'
 export { releaseFor, waitForCopy } from './copies/until-held.ts'
-export { Errands, isCellAway } from './errands.ts'
+export { isCellAway } from './errands.ts'
 export { hashAtHolders, staysPut } from './copies/replacement.ts'
-export { claimDocumentOf, claimedPinOf, exportRowOf, namesOf, pinCidOf, pinCidOfText, timeOf } from './documents.ts'
+export {
+  claimDocumentOf,
+  claimedPinOf,
+  exportRowOf,
+  namesOf,
+  namesOfPin,
+  pinRequestOf,
+  pinCidOf,
+  pinCidOfText,
+  timeOf,
+} from './documents.ts'
 export { FOLLOW_COMMANDS, follows, type Follow } from './follow-commands.ts'
 export { totalOf, totalText } from './copies/total-text.ts'
 export { cellName, copyTotal, type HostedCopy } from './hosted-copies.ts'
@@ -27,14 +80,33 @@ export {
   type OutsideMark,
   type OutsideReport,
 } from './marks/mark-commands.ts'
-export { askedMetadata, fileNameIn, whenAddedAs } from './marks/file-name.ts'
+export {
+  askedMetadata,
+  filtersForNote,
+  hasNotes,
+  NOTED,
+  notesIn,
+  splitFileName,
+  withoutNotes,
+} from './marks/file-name.ts'
 export { allNamesOf } from './marks/name-text.ts'
 export { grantsOn, rootsChangedBy, type Grant } from './marks/grants.ts'
 export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'
 export { ALSO_KEPT_FOR, KEPT_FOR, withoutKey } from './marks/marks.ts'
-export { contentMeant, contentToRead } from './meant.ts'
-export { removeName } from './remove-name.ts'
+export { atArgument, atFlag, contentMeant, contentToRead } from './meant.ts'
+export {
+  aboutName,
+  historyPage,
+  listedVersion,
+  showNameHistory,
+  type HistoryPage,
+  type NameHistoryDocument,
+  type VersionRow,
+  resolved,
+  resolveName,
+  type Resolved,
+} from './name-routes.ts'
 export {
   changesMarks,
   cidsOfMark,
@@ -64,6 +136,14 @@ export {
   importPins,
 } from './routes.ts'
 export {
+  addition,
+  allowEmpty,
+  keepParam,
+  pinOptions,
+  versionOutcome,
+  type Addition,
+  type PinRemoval,
+  type VersionOutcome,
   keepersParam,
   pinExportRow,
   pinStatus,
@@ -77,7 +157,7 @@ export {
 } from './schemas.ts'
 export { pinSummaryText } from './text.ts'
 export { beginPeriod, claimUntil } from './claims/timed-claims.ts'
-export { readsOf, type PinOperations } from './types.ts'
+export { readsOf, type PinOperations, type PinReads } from './types.ts'
 export { publishingRisk, requirePublishable, sharingRisk } from './marks/publishable.ts'
 export { requireNoPrivateLink } from './marks/private-links.ts'
 export {
@@ -100,8 +180,9 @@ export {
   type PinHosting,
   type PinNames,
   type PinSharing,
+  type PinVersions,
   type SourceRecord,
 } from './optional.ts'
 export { countCopies, holdsAll } from './copies/count.ts'
 export { followName, unfollowName, askedName, followRow } from './follow-routes.ts'
-export { plainName } from './plain-name.ts'
+export { plainName, SET_APART } from './plain-name.ts'

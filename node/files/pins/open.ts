@@ -32,6 +32,7 @@ import { askingFullNodes, LightClientPins } from './remote-pins.ts'
 import { claims } from './holders.ts'
 import type { PinHealth } from './health.ts'
 import type { PinsetIndex } from './pinset-index.ts'
+import type { PinVersions } from './optional.ts'
 import type { PinMesh } from './ports.ts'
 import type { Recovering } from './reconciler.ts'
 import { NodePins, type PinEvent } from './service.ts'
@@ -67,6 +68,7 @@ export interface PinsInit {
   onRefused: (peer: PeerId, code: string) => void
   /** A peer's fault, for the score. */
   judge: (peer: PeerId, verdict: Verdict) => void
+  versions: () => Promise<PinVersions>
 }
 
 /** The pins of a node, in whichever way its role has them. */
@@ -158,6 +160,7 @@ function cellPins(init: PinsInit, { state: cell, pinsetIndex }: NonNullable<Pins
   const hidden = new HiddenPins(cell, pinsetIndex, content.local)
   const pins = new NodePins({
     removals,
+    versions: init.versions,
     clock: init.clock,
     scheduler: init.scheduler,
     cell,

@@ -1,8 +1,11 @@
 // What pins, content and names use of optional features. Those features implement these interfaces.
 import type { CID } from 'multiformats/cid'
+import type { Advice } from '../../../protocols/shared/advice.ts'
 import { optionalService } from '../../base/host/feature.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import type { ArchiveWatch, NameResolver } from '../content/index.ts'
+import type { PinRequest } from './claims/claims.ts'
+import type { Addition, PinOptions, PinRemoval, PinRemovalDocument, VersionOutcome } from './schemas.ts'
 import type { CopyTotal } from './hosted-copies.ts'
 
 export type SourceRecord = { source: string; bytes: Uint8Array } | { source: string; error: string }
@@ -38,8 +41,35 @@ export interface PinSharing {
   isOpenTo(cell: string, cid: CID): Promise<boolean>
 }
 
+/** What the pins of a full node ask of the versions of names. */
+export interface PinVersions {
+  /** Pins content as the next version of a name. @returns undefined while some member does not know versions */
+  add(
+    cid: string,
+    added: Addition & { name: string },
+    request: PinRequest,
+    signal: AbortSignal,
+  ): Promise<VersionOutcome | undefined>
+  /** Drops the versions that the removal of a pin means. */
+  drop(cid: string, which: PinRemoval, signal: AbortSignal): Promise<NonNullable<PinRemovalDocument['versions']>>
+  /** Gives the versions with this content the copies of a request, and lifts their expiry if it does. */
+  extend(cid: string, request: PinRequest, signal: AbortSignal): Promise<void>
+  /** Makes these the added names of some content. @returns false while some member does not know versions */
+  rename(cid: string, names: readonly string[], signal: AbortSignal): Promise<boolean>
+  /** Yields the versions of the names with a prefix. */
+  named(start: string, after?: string): Iterable<{ name: string; number: number; cid: string; cursor: string }>
+  /** Drops the versions that have expired. */
+  expire(now: number): Promise<void>
+  /** Says which names take room with old versions, and how to free it. */
+  adviseOnRoom(): Advice | undefined
+}
+
 export interface PinNames {
-  /** Turns `@NAME[/path]` into `CID[/path]`. The call whose signal is given needs the right `name.read`. */
+  /** Only on a full node. */
+  versions: PinVersions | undefined
+  /** Returns the name of this cell that a text means, if it means one, and the CID and the path below it. */
+  meant(text: string, signal: AbortSignal): Promise<{ path: string; name?: string | undefined }>
+  /** Turns `[@]NAME[/path]` into `CID[/path]`. The call whose signal is given needs the right to read that name. */
   resolvePath: NameResolver
   /** Whether somebody outside the cell decides what the name in this path stands for. Call it only on a full node. */
   isForeign(path: string): boolean
@@ -48,9 +78,18 @@ export interface PinNames {
   checkNew(name: string): void
   /** Moves a name as `name set` does. */
   set(
-    change: { name: string; cid: string; share?: string[]; with?: string[] },
+    change: {
+      name: string
+      cid: string
+      share?: string[]
+      with?: string[]
+      keep?: string
+      allowEmpty?: boolean
+      added: Pick<Addition, 'source' | 'isNameGiven' | 'bytes' | 'files'>
+      pin: Pick<PinOptions, 'name' | 'replicationMin' | 'replicationMax' | 'allocations' | 'metadata' | 'priority'>
+    },
     call: { caller: Caller; signal: AbortSignal },
-  ): Promise<void>
+  ): Promise<VersionOutcome | undefined>
   /** Waits a few seconds for the chain. @returns whether other cells can read the newest version of the name */
   untilReadable(name: string, signal: AbortSignal): Promise<boolean>
   /** Asks these cells for the names that they share with this one. */

@@ -6,6 +6,7 @@ import type { PinDocument, PinExportRow, PinOptions } from './schemas.ts'
 import type { PinFilter } from './routes.ts'
 import { impliedClaim, isImplied, type ClaimedPin } from './claims/claims.ts'
 import { exportedClaims, shownClaims, timeOf } from './documents.ts'
+import { allNamesOf } from './marks/name-text.ts'
 import { splitFileName } from './marks/file-name.ts'
 
 export const ownPinCodec = defineCodec(
@@ -81,10 +82,15 @@ export function ownDocumentOf(
 }
 
 export function matcherOf(filter: PinFilter): (pin: Pick<OwnPin, 'name' | 'mode' | 'created' | 'metadata'>) => boolean {
-  const { name, metadata, mode, createdAfter, createdBefore } = filter
+  const { name, metadata, metadataKey, withNames, mode, createdAfter, createdBefore } = filter
+  const isCalled = (pin: Pick<OwnPin, 'name' | 'metadata'>, start: string): boolean =>
+    (withNames ? allNamesOf({ name: pin.name, ...splitFileName(pin.metadata) }) : [])
+      .concat(pin.name)
+      .some((one) => one.startsWith(start))
   const [from, to] = [Date.parse(createdAfter ?? ''), Date.parse(createdBefore ?? '')]
   return (pin) =>
-    (name === undefined || pin.name.startsWith(name)) &&
+    (name === undefined || isCalled(pin, name)) &&
+    (metadataKey === undefined || metadataKey in pin.metadata) &&
     (mode === undefined || pin.mode === mode) &&
     !(pin.created < from) &&
     !(pin.created >= to) &&

@@ -28,7 +28,7 @@ export type Index =
   | { readonly by: 'name'; readonly prefix: string }
   | { readonly by: 'created'; readonly from?: number; readonly to?: number }
   | { readonly by: 'expires'; readonly to: number }
-  | { readonly by: 'metadata'; readonly key: string; readonly value: string }
+  | { readonly by: 'metadata'; readonly key: string; readonly value?: string }
   | { readonly by: 'holder'; readonly peerId: string }
   | { readonly by: 'backlog' }
 
@@ -311,7 +311,7 @@ function rangeOf(index: Index): { gte: string | Uint8Array; lt: string | Uint8Ar
     case 'expires':
       return { gte: 'e\u0000', lt: `e\u0000${padded(index.to + 1)}` }
     case 'metadata':
-      return within(`m\u0000${index.key}\u0000${index.value}`)
+      return within(`m\u0000${index.key}${index.value === undefined ? '' : `\u0000${index.value}`}`)
     case 'holder':
       return within(`a\u0000${index.peerId}`)
     case 'backlog':

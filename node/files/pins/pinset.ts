@@ -1,16 +1,21 @@
-import { isMemoryPin, pinOf, storedClaims, pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { isMemoryPin, pinOf, storedClaims, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
 import { callerOf, isOfCall } from '../../base/http/call-signals.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { addClaim, endClaims, moveClaim, notPinned } from './claims/agreed-claims.ts'
-import type { Proposer } from './claims/claim-writer.ts'
-import { addLightClaim, copyLightClaim, endLightClaim, type LightCaller } from './claims/light-claims.ts'
+import { editClaims, type Proposer } from './claims/claim-writer.ts'
+import { asStored, claimAs, copyLightClaim, endLightClaim, type LightCaller } from './claims/light-claims.ts'
 import { PinBatches } from './claims/pin-batches.ts'
 import { requireOwnersRights } from './claims/owners.ts'
 import type { Removals } from './claims/removals.ts'
 import { importIntoCell } from './import/agreed-import.ts'
-import { claimsOn } from './claims/claim-edit.ts'
+import { ClaimEdit } from './claims/claim-edit.ts'
+import { claimsOn } from './claims/claims-on.ts'
+import { byAdding, claimOf, OWNER, withoutShortening } from './claims/claims.ts'
+import { asShown, namesOn } from './claims/version-claims.ts'
+import type { PinVersions } from './optional.ts'
+import { findPins, type FoundPins } from './pin-search.ts'
 import type {
   PinDocument,
   PinExportRow,
@@ -24,15 +29,11 @@ import type {
 } from './schemas.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinImportLine } from './types.ts'
-import type { PinsetIndex, Index } from './pinset-index.ts'
+import type { PinsetIndex } from './pinset-index.ts'
 import { claimDocumentOf, documentOf, exportRowOf, pinRequestOf, pinCidOf } from './documents.ts'
 import type { PinCell, PinContent, PinMesh } from './ports.ts'
 import { beginPeriod } from './claims/timed-claims.ts'
-import { askedMetadata } from './marks/file-name.ts'
-import { matcherOf } from './own-pin.ts'
-
-/** Pins that are looked at for one page: a filter that matches nothing must not go through a million at once. */
-const MAX_LOOKED_AT = 20_000
+import { askedMetadata, asNoted, withoutOneName } from './marks/file-name.ts'
 
 export interface AgreedInit {
   cell: PinCell
@@ -40,6 +41,7 @@ export interface AgreedInit {
   mesh: PinMesh
   pinsetIndex: PinsetIndex
   removals?: Removals | undefined
+  versions?: (() => Promise<PinVersions>) | undefined
   /** It defaults to the machine's clock. */
   clock?: WallClock
 }
@@ -56,22 +58,39 @@ export class AgreedPins {
     this.#clock = init.clock ?? steadyClock()
   }
 
-  async add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
-    const { mesh } = this.#init
-    if (options.local === true) throw notLocal()
+  async add(path: string, given: PinOptions, signal: AbortSignal): Promise<PinDocument> {
+    const { cell, mesh } = this.#init
+    if (given.local === true) throw notLocal()
     const cid = await this.cidOf(path, signal)
     const period = beginPeriod(this.#clock)
-    const asked = { ...options, ...askedMetadata(options, await this.#metadataOf(cid, options), this.#clock.now()) }
-    const request = pinRequestOf(asked, period.start, (member) => mesh.peerIdOf(member))
-    const { follows, publishes = false, marksPublic, keepRecursive = false } = options
+    const requestOf = (options: PinOptions) => pinRequestOf(options, period.start, (member) => mesh.peerIdOf(member))
+    const { added, fileNames, follows, publishes = false, marksPublic, keepRecursive = false } = given
+    // The copies and the lifted expiry that a person asks for also apply to the versions with this content.
+    const reachesVersions = added === undefined && follows === undefined && isOfCall(signal)
+    const concernsVersions = (added?.name ?? fileNames) !== undefined || reachesVersions
+    const versions = concernsVersions ? await this.#init.versions?.() : undefined
+    const version =
+      added?.name === undefined
+        ? undefined
+        : await versions?.add(cid, { ...added, name: added.name }, requestOf(given), signal)
+    if (version !== undefined && version.left === undefined) return { ...this.#document(this.#known(cid)), version }
+    const options = version === undefined ? asNoted(given, this.#clock.now()) : { ...given }
+    if (fileNames !== undefined && (await versions?.rename(cid, fileNames, signal))) delete options.fileNames
+    const request = requestOf({
+      ...options,
+      ...askedMetadata(options, await this.#metadataOf(cid, options), this.#clock.now()),
+    })
     const markKey = marksPublic === true ? (follows === undefined ? cid : `@${follows}`) : undefined
     const proposer = { ...this.#proposer(signal), mayWiden: publishes, markKey, keepRecursive }
-    const light = lightClaimantOf(signal)
-    await (light === undefined
-      ? addClaim(proposer, cid, request, follows)
-      : addLightClaim(proposer, light, cid, request))
-    await period.note(cid, request.expires)
-    return this.#document(this.#known(cid))
+    const by = lightClaimantOf(signal) ?? (version?.left === 'set' ? byAdding(version.setName!) : undefined)
+    if (added !== undefined && typeof request.expires === 'number') await cell.read()
+    const own =
+      added && (by === undefined ? new ClaimEdit(cell.tree).get(cid) : asStored(new ClaimEdit(cell.tree), cid))
+    const asked = withoutShortening(request, claimOf(own, by ?? OWNER))
+    await (by === undefined ? addClaim(proposer, cid, asked, follows) : claimAs(proposer, by, cid, asked))
+    if (reachesVersions) await versions?.extend(cid, asked, signal)
+    await period.note(cid, asked.expires)
+    return { ...this.#document(this.#known(cid)), ...(version && { version }) }
   }
 
   /** A file's name must not replace metadata that another member has just been given, so a follower catches up first. */
@@ -85,12 +104,29 @@ export class AgreedPins {
   }
 
   async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
+    const { cell } = this.#init
     const pin = await this.get(path, signal)
+    const { cid } = pin
     const [proposer, light] = [this.#proposer(signal), lightClaimantOf(signal)]
-    const remaining = await (light === undefined
-      ? endClaims(proposer, pin.cid, which)
-      : endLightClaim(proposer, light, pin.cid))
-    return remaining.length === 0 ? pin : { ...pin, remaining: remaining.map(claimDocumentOf) }
+    const dropsVersions = which.dropsVersions === true && which.claim === undefined
+    // No version goes unless the other claims may end too.
+    if (dropsVersions && which.allClaims && !light)
+      requireOwnersRights(callerOf(signal), [[cid, new ClaimEdit(cell.tree).get(cid), undefined]])
+    const versions = (dropsVersions && (await (await this.#init.versions?.())?.drop(cid, which, signal))) || []
+    const stored = (edit = new ClaimEdit(cell.tree)) => asStored(edit, cid)
+    const isShared =
+      which.name !== undefined &&
+      !which.allClaims &&
+      versions.length > 0 &&
+      !namesOn(cell.tree, cid, 'added').next().done
+    const isDone = isShared || (versions.length > 0 && (stored() === undefined || (light && !claimOf(stored(), light))))
+    if (!which.allClaims && withoutOneName(stored(), which.name) !== undefined && (!light || claimOf(stored(), light)))
+      await editClaims(proposer, (edit) => edit.put(cid, withoutOneName(stored(edit), which.name) ?? stored(edit)))
+    else if (!isDone)
+      await (light === undefined ? endClaims(proposer, cid, which) : endLightClaim(proposer, light, cid))
+    const left = pinOf(cell.tree, cid)
+    const remaining = left && asShown(cell.tree, cid, claimsOn(cell.tree, left)).map(claimDocumentOf)
+    return { ...pin, ...(remaining && { remaining }), ...(versions.length > 0 && { versions }) }
   }
 
   async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
@@ -104,7 +140,11 @@ export class AgreedPins {
 
   async get(path: string, signal: AbortSignal): Promise<PinDocument> {
     const [pin, light] = [await this.pin(path, signal), lightClaimantOf(signal)]
-    const isForeign = light !== undefined && !storedClaims(this.#init.cell.tree, pin).some(({ by }) => by === light)
+    const { tree } = this.#init.cell
+    const isForeign =
+      light !== undefined &&
+      !storedClaims(tree, pin).some(({ by }) => by === light) &&
+      !namesOn(tree, pin.cid).some(({ claimant }) => claimant === light)
     return { ...this.#document(pin), ...(isForeign && { isForeign }) }
   }
 
@@ -122,22 +162,7 @@ export class AgreedPins {
 
   async page(filter: PinFilter, page: PinPage): Promise<FoundPins> {
     await this.#init.cell.read()
-    const matches = matcher(
-      filter,
-      filter.allocatedTo === undefined ? undefined : this.#init.mesh.peerIdOf(filter.allocatedTo),
-    )
-    const [found, cursors] = [[] as AgreedPin[], [] as string[]]
-    let looked = 0
-    let cursor: string | undefined
-    for await (const candidate of this.#candidates(filter, page)) {
-      if (found.length === page.limit || looked === MAX_LOOKED_AT) return { found, cursors, next: cursor ?? null }
-      looked += 1
-      cursor = candidate.cursor
-      if (candidate.pin === undefined || !matches(candidate.pin)) continue
-      found.push(candidate.pin)
-      cursors.push(cursor)
-    }
-    return { found, cursors, next: null }
+    return findPins(this.#init, filter, page)
   }
 
   async *export(): AsyncGenerator<PinExportRow> {
@@ -183,7 +208,7 @@ export class AgreedPins {
   }
 
   #document(pin: AgreedPin): PinDocument {
-    return documentOf(pin, claimsOn(this.#init.cell.tree, pin), (peerId) => this.#init.mesh.nameOf(peerId))
+    return documentOf(this.#init.cell.tree, pin, (peerId) => this.#init.mesh.nameOf(peerId))
   }
 
   #known(cid: string): AgreedPin {
@@ -191,61 +216,9 @@ export class AgreedPins {
     if (pin !== undefined) return pin
     throw notPinned(cid)
   }
-
-  /** Goes through the index that leaves the fewest pins to look at. */
-  async *#candidates(filter: PinFilter, page: PinPage): AsyncGenerator<Candidate> {
-    const { cell, pinsetIndex, mesh } = this.#init
-    const index = indexOf(filter, page, (member) => mesh.peerIdOf(member))
-    const { tree } = cell
-    if (index === undefined) {
-      for (const pin of pins(tree, page.after)) yield { pin, cursor: pin.cid }
-    } else {
-      for await (const { cid, cursor } of pinsetIndex.find(index, page.after)) yield { pin: pinOf(tree, cid), cursor }
-    }
-  }
 }
 
 const lightClaimantOf = (signal: AbortSignal): string | undefined => (callerOf(signal) as LightCaller).claimant
-
-interface FoundPins {
-  found: AgreedPin[]
-  /** For each pin, the cursor that continues after it. */
-  cursors: string[]
-  next: string | null
-}
-
-interface Candidate {
-  pin: AgreedPin | undefined
-  cursor: string
-}
-
-function indexOf(filter: PinFilter, { order }: PinPage, peerIdOf: (member: string) => string): Index | undefined {
-  const { name, metadata, allocatedTo, createdAfter, createdBefore } = filter
-  if (order === 'name') return { by: 'name', prefix: name ?? '' }
-  if (order === 'created') return createdBetween(createdAfter, createdBefore)
-  const [first] = Object.entries(metadata ?? {})
-  if (first !== undefined) return { by: 'metadata', key: first[0], value: first[1] }
-  if (name !== undefined && name !== '') return { by: 'name', prefix: name }
-  if (allocatedTo !== undefined) return { by: 'holder', peerId: peerIdOf(allocatedTo) }
-  return createdAfter === undefined && createdBefore === undefined
-    ? undefined
-    : createdBetween(createdAfter, createdBefore)
-}
-
-function createdBetween(after: string | undefined, before: string | undefined): Index {
-  return {
-    by: 'created',
-    ...(after !== undefined && { from: Date.parse(after) }),
-    ...(before !== undefined && { to: Date.parse(before) }),
-  }
-}
-
-function matcher(filter: PinFilter, holder: string | undefined): (pin: AgreedPin) => boolean {
-  const matches = matcherOf(filter)
-  const withMemory = filter.withMemory ?? filter.metadata?.['kind'] === 'memory'
-  return (pin) =>
-    matches(pin) && (withMemory || !isMemoryPin(pin)) && (holder === undefined || pin.allocations.includes(holder))
-}
 
 function notLocal(): CodedError {
   return new CodedError('E_NOT_IN_ROLE', 'a full node keeps only the pins that its cell has agreed on', {

@@ -21,7 +21,8 @@ import type {
 } from './schemas.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinOperations, PinReads } from './types.ts'
-import { askedMetadata, joinFileName } from './marks/file-name.ts'
+import { askedMetadata, asNoted, joinFileName } from './marks/file-name.ts'
+import { untilUpdated } from './until-updated.ts'
 import { untilPinned } from './wait.ts'
 
 /** The limit on rows in one page that is requested from a full node. */
@@ -68,13 +69,16 @@ export class LightClientPins implements PinOperations {
   async add(path: string, { local, ...given }: PinOptions, signal: AbortSignal): Promise<PinDocument> {
     if (local === true) return this.#init.own.add(path, given, signal)
     const { now = machineTime } = this.#init
-    const { fileName, addedAt, ...others } = given
-    // The full node takes the names of files as metadata, which replaces what the pin has.
-    const known = (fileName ?? addedAt) === undefined ? undefined : await this.findInCell(path, signal)
-    const options = { ...others, ...askedMetadata(given, known && joinFileName(known), now()) }
-    const request = pinRequestOf(options, now())
+    const request = pinRequestOf(given, now())
     await this.#vet(path, signal, (pin, cid) => withClaim(pin, claimantFor(cid, request), request))
-    return this.#askToPin(path, 'add', [path, options], signal)
+    const send = async ({ fileName, addedAt, ...others }: PinOptions): Promise<PinDocument> => {
+      // The full node takes notes as metadata, which replaces what the pin has.
+      const isNoted = others.added === undefined && (fileName ?? addedAt) !== undefined
+      const known = isNoted ? await this.findInCell(path, signal) : undefined
+      const notes = isNoted && askedMetadata(asNoted(given, now()), known && joinFileName(known), now())
+      return this.#askToPin(path, 'add', [path, { ...others, ...notes }], signal)
+    }
+    return given.added === undefined ? send(given) : untilUpdated(send(given), () => send(asNoted(given, now())))
   }
 
   async findInCell(path: string, signal: AbortSignal): Promise<PinDocument | undefined> {
@@ -110,7 +114,13 @@ export class LightClientPins implements PinOperations {
     const { own, ask } = this.#init
     const there = async (): Promise<unknown> => {
       await this.#vet(path, signal, (pin) => withoutClaims(pin, which))
-      return ask('remove', [path, which], signal)
+      const { dropsVersions: _, ...asked } = which
+      return ask('remove', [path, asked], signal).catch((error: unknown) => {
+        if (which.name === undefined || codeOf(error) !== 'E_PARAMETER') throw error
+        throw new CodedError('E_MEMBER_OUTDATED', 'the full node that was asked cannot remove one name of a pin yet', {
+          hint: `upgrade the full nodes; \`kairos pin rm ${path}\` removes the content under all its names`,
+        })
+      })
     }
     return (await orElse(() => own.remove(path, signal, which), there)) as PinRemovalDocument
   }
@@ -126,7 +136,7 @@ export class LightClientPins implements PinOperations {
 
   async list({ local, ...filter }: PinFilter, page: PinPage, signal: AbortSignal): Promise<PinListDocument> {
     if (local === true) return this.#init.own.list(filter, page, signal)
-    return (await this.#init.ask('list', [filter, short(page)], signal)) as PinListDocument
+    return (await this.#askForPage('list', filter, page, signal)) as PinListDocument
   }
 
   async get(path: string, signal: AbortSignal): Promise<PinDocument> {
@@ -149,9 +159,13 @@ export class LightClientPins implements PinOperations {
     { local, waitMs: _waitMs, ...page }: PinPage & { local: boolean; waitMs?: number },
     signal: AbortSignal,
   ): Promise<PinStatusListDocument> {
-    const { own, ask } = this.#init
-    if (local || isOwn === true) return own.statuses(filter, { ...page, local: true }, signal)
-    return (await ask('statuses', [filter, short(page)], signal)) as PinStatusListDocument
+    if (local || isOwn === true) return this.#init.own.statuses(filter, { ...page, local: true }, signal)
+    return (await this.#askForPage('statuses', filter, page, signal)) as PinStatusListDocument
+  }
+
+  #askForPage(op: 'list' | 'statuses', filter: PinFilter, page: PinPage, signal: AbortSignal): Promise<unknown> {
+    const ask = (given: object) => this.#init.ask(op, [given, short(page)], signal)
+    return untilUpdated(ask(filter), () => ask({ ...filter, features: undefined, withNames: undefined }))
   }
 
   async recover(path: string | undefined, { local }: { local: boolean }, signal: AbortSignal) {

@@ -34,6 +34,8 @@ export { addContent } from './add/add-route.ts'
 
 const local = z.boolean().default(false).describe('Only on this node')
 
+const features = z.boolean().exactOptional().describe('False leaves out the pins that only features claim')
+
 /** Where a page begins, how long it is, and in which order. */
 const page = {
   limit: z.number().int().min(1).max(1000).default(100),
@@ -44,7 +46,7 @@ export const pinPage = z.strictObject(page)
 export type PinPage = z.output<typeof pinPage>
 
 export const pinFilter = {
-  name: pinName.exactOptional().describe('Only pins whose name has this prefix'),
+  name: pinName.exactOptional().describe('Only pins whose label, or one of whose names, has this prefix'),
   metadata: metadata.exactOptional().describe('All of these'),
   mode: mode.exactOptional(),
   allocatedTo: peer.exactOptional().describe('Peer id or name of a holder'),
@@ -61,6 +63,11 @@ const filterSchema = z.strictObject({
 export type PinFilter = z.output<typeof filterSchema> & {
   /** Only a full node's own work sets this. People get the pins of memory by asking for their metadata. */
   withMemory?: true
+  /** Only pins that have this key, with any value. */
+  metadataKey?: string
+  /** `name` also finds the versions of names. The clients of IPFS know only labels. */
+  withNames?: true
+  features?: boolean
 }
 
 export const listPins = defineRoute({
@@ -72,6 +79,7 @@ export const listPins = defineRoute({
   summary: 'One page of the pins that were agreed on.',
   params: z.strictObject({
     ...pinFilter,
+    features,
     local: local.describe('What this node keeps itself'),
     sizes: z.boolean().default(false).describe('Add `bytes` to each pin, which may ask its holders'),
     ...page,
@@ -125,7 +133,8 @@ export const removePin = defineRoute({
   policy: 'admin',
   action: 'pin.write',
   waitsFor: 'the cell to agree',
-  summary: "Ends the owner's claim on a pin. The content is unpinned unless other claims remain.",
+  summary:
+    "Ends the owner's claim on a pin, and drops the versions of added names that have it. The content is unpinned unless other claims remain.",
   params: z.strictObject({
     path,
     allClaims: z.boolean().exactOptional().describe('End all other claims, too; that of a feature needs its right'),
@@ -166,6 +175,7 @@ export const listPinStatuses = defineRoute({
   summary: 'Returns the status of one page of pins.',
   params: z.strictObject({
     ...pinFilter,
+    features,
     statuses: z.array(pinStatus).exactOptional().describe('Only pins with a copy in one of these states'),
     local,
     ...page,

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { count, isoTime, lineOfText, names, peer, staleMark } from '../../base/http/shapes.ts'
 import { shareParam } from '../../mesh/shares/index.ts'
 import { cellName, copyTotal, hostedCopy } from './hosted-copies.ts'
+import { parseKeep } from './keep.ts'
 import { PIN_STATUSES } from './queries.ts'
 
 /** The bounds of what a caller may send. The cell decides what its state accepts. */
@@ -112,13 +113,56 @@ const publicMark = z.literal(true).exactOptional().describe('Present if anybody 
 const shareMark = z.array(z.string()).exactOptional().describe('The other cells that may read it, or `mesh`')
 const fileName = z.string().exactOptional().describe('The name of the file or directory that was added')
 
+export const keepParam = z
+  .string()
+  .max(32)
+  .refine((text) => parseKeep(text) !== undefined, 'give a number of versions such as 5, a time such as 30d, or all')
+  .exactOptional()
+  .describe('From now on, keep this many versions (5), each version for this long after the next (30d), or `all`')
+export const allowEmpty = z
+  .boolean()
+  .exactOptional()
+  .describe('Let a directory without files follow a version with files')
+
+/** What `add` knows about the content that it pins. With a name, the content becomes the next version of that name. */
+export const addition = z.strictObject({
+  name: lineOfText(300).min(1).exactOptional(),
+  source: z.string().max(4096).exactOptional(),
+  isNameGiven: z.boolean().exactOptional(),
+  bytes: count.exactOptional(),
+  files: count.exactOptional(),
+  keep: keepParam,
+  allowEmpty,
+})
+export type Addition = z.output<typeof addition>
+
+export const versionOutcome = z
+  .object({
+    name: z.string(),
+    number: count.exactOptional().describe('Absent if the content is no version of the name'),
+    isNew: z.boolean().describe('False if the name had this content already, or was left as it is'),
+    left: z
+      .enum(['set', 'others'])
+      .exactOptional()
+      .describe('Why the name was not moved: others rely on it, or somebody else has written it'),
+    setName: z.string().exactOptional().describe('The set name that a plain `add` does not move'),
+    cameFrom: z.string().exactOptional().describe('The source of the version before, if it was another'),
+    dropped: count.exactOptional().describe('The number of old versions that the name has given up'),
+    lostAccess: z.array(z.string()).exactOptional().describe('The cells that could read the name, and no longer can'),
+    endedKeepers: z.array(z.string()).exactOptional().describe('The cells that kept a copy, and no longer do'),
+  })
+  .meta({ id: 'VersionOutcome' })
+export type VersionOutcome = z.output<typeof versionOutcome>
+const version = versionOutcome.exactOptional().describe('In the answer to `add`: what has become of the name')
+
 const pinOptionsSchema = z.strictObject(ownPinOptions)
 export type PinOptions = z.output<typeof pinOptionsSchema> & {
   /** The claim is that of this name, which the pin follows from now on. Only the names of a full node set this. */
   follows?: string
   keepRecursive?: boolean
   fileNames?: string[]
-  /** The name of what `add` has stored. A light node turns it into metadata before it asks a full node. */
+  added?: Addition
+  /** The name to note (`marks/file-name.ts`). A light node turns it into metadata before it asks a full node. */
   fileName?: string
   /** When `add` has stored it, in Unix milliseconds. It orders the pin among the versions of `fileName`, or else of `name`. */
   addedAt?: number
@@ -132,8 +176,13 @@ export type PinOptions = z.output<typeof pinOptionsSchema> & {
 export const pinRemoval = z.strictObject({
   allClaims: z.boolean().exactOptional(),
   claim: z.literal('glyph').exactOptional(),
+  /** The name by which a person has meant the pin. The other names of the same content keep it. */
+  name: z.string().max(300).exactOptional(),
 })
-export type PinRemoval = z.output<typeof pinRemoval>
+export type PinRemoval = z.output<typeof pinRemoval> & {
+  /** A person's request drops the versions of added names too. A feature ends only the claim that it has made. */
+  dropsVersions?: boolean
+}
 /** `claim` says which claim moves, as in `pinRemoval`. */
 export const pinUpdate = z.strictObject({ keep: z.boolean(), claim: pinRemoval.shape.claim })
 export type PinUpdate = z.output<typeof pinUpdate>
@@ -142,7 +191,7 @@ const anyTime = z.iso.datetime({ offset: true, error: 'give a date, a time and a
 
 export const pinClaim = z
   .strictObject({
-    kind: z.enum(['owner', 'name', 'glyph', 'token', 'job', 'host', 'folder', 'update', 'readings']),
+    kind: z.enum(['owner', 'name', 'glyph', 'token', 'job', 'host', 'folder', 'update', 'readings', 'versions']),
     id: z
       .string()
       .regex(/^[\x21-\x7e]{1,128}$/)
@@ -179,6 +228,11 @@ export const addPinParams = {
     .exactOptional()
     .describe('Point this name at it; `share` and `with` then apply to the name'),
   with: keepersParam,
+  keep: keepParam,
+  allowEmpty,
+  makesName: z.boolean().exactOptional().describe('False pins the content, and makes no version of any name'),
+  source: addition.shape.source.describe('The path that was read, or with a final slash the directory of several'),
+  isNameFromPath: z.boolean().exactOptional().describe('`pinName` was derived from the path, and not chosen'),
   ...replication,
   allocations: allocations.exactOptional(),
   expiresInSeconds: expiresInSeconds.exactOptional(),
@@ -197,7 +251,7 @@ export const pinDocument = z
     added: z
       .record(z.string(), isoTime)
       .exactOptional()
-      .describe('When it was last added under each name; for `fileName`, `created` stands in'),
+      .describe('Up to 16 names of which it is a version, each with the time of the newest such version'),
     mode,
     replicationMin: z.number(),
     replicationMax: z.number(),
@@ -218,7 +272,8 @@ export const pinDocument = z
       .literal(true)
       .exactOptional()
       .describe('For a single pin: present if this light node may change only its own pins, and this is none'),
-    claims: z.array(pinClaim).exactOptional().describe('Absent if only the owner claims it'),
+    claims: z.array(pinClaim).exactOptional().describe('Absent if only the owner and added names claim it'),
+    version,
   })
   .meta({ id: 'PinDocument' })
 export type PinDocument = z.output<typeof pinDocument>
@@ -226,6 +281,16 @@ export type PinDocument = z.output<typeof pinDocument>
 export const pinRemovalDocument = pinDocument
   .extend({
     remaining: z.array(pinClaim).exactOptional().describe('The claims that keep it pinned; absent if none do'),
+    versions: z
+      .array(
+        z.object({
+          name: z.string(),
+          dropped: count,
+          now: z.string().nullable().describe('The CID that the name means now'),
+        }),
+      )
+      .exactOptional()
+      .describe('The first names that have lost versions'),
   })
   .meta({ id: 'PinRemovalDocument' })
 /** The pin as it was before. */
@@ -449,7 +514,7 @@ export const addPinRow = z
       shared: sharedAs,
     }),
     z.object({ pending: pendingPin }),
-    z.object({ status: pinStatusDocument }),
+    z.object({ status: pinStatusDocument, version }),
   ])
   .meta({ id: 'AddPinRow' })
 export type AddPinRow = z.output<typeof addPinRow>

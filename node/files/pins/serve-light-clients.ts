@@ -13,7 +13,16 @@ import { movePin } from './copies/until-held.ts'
 import { MAX_ASKED_CIDS, ownCopies } from './holders.ts'
 import { pinFilter, pinPage } from './routes.ts'
 import { cidPath } from '../../base/http/shapes.ts'
-import { fileNames, keepRecursive, pinOptions, pinRemoval, pinStatus, pinUpdate, replicationOrder } from './schemas.ts'
+import {
+  addition,
+  fileNames,
+  keepRecursive,
+  pinOptions,
+  pinRemoval,
+  pinStatus,
+  pinUpdate,
+  replicationOrder,
+} from './schemas.ts'
 import { readsOf, type PinOperations, type PinReads } from './types.ts'
 
 const MAX_ROWS = 100
@@ -21,12 +30,18 @@ const MAX_ROWS = 100
  * A light node may give a name in place of a CID, and glyphs are the only feature whose claims it ends by this protocol.
  * It cannot publish, and an infected device must not be able to destroy kept readings or the history of its folder.
  */
-const MEMBER_RIGHTS = ['name.read', 'glyph.write', 'share.write']
+const MEMBER_RIGHTS = ['name.read', 'pin.read', 'glyph.write', 'share.write']
 const MEMBER: Caller = { name: 'a light node', right: 'admin', may: (action) => MEMBER_RIGHTS.includes(action) }
 
-const options = z.strictObject({ ...pinOptions, keepRecursive, fileNames }).refine(...replicationOrder)
+const options = z
+  .strictObject({ ...pinOptions, keepRecursive, fileNames, added: addition.exactOptional() })
+  .refine(...replicationOrder)
 const page = pinPage.extend({ limit: z.number().int().min(1).max(MAX_ROWS) })
-const filter = z.strictObject(pinFilter)
+const filter = z.strictObject({
+  ...pinFilter,
+  features: z.boolean().exactOptional(),
+  withNames: z.literal(true).exactOptional(),
+})
 const seen = filter.extend({ statuses: z.array(pinStatus).max(pinStatus.options.length).exactOptional() })
 const manyCids = z.tuple([z.array(z.string().max(256)).max(MAX_ASKED_CIDS)])
 
@@ -62,7 +77,7 @@ const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   add: (args, pins, signal) => pins.add(...ARGS.add.parse(args), signal),
   remove(args, pins, signal) {
     const [path, which] = ARGS.remove.parse(args)
-    return pins.remove(path, signal, which)
+    return pins.remove(path, signal, { ...which, dropsVersions: true })
   },
   update: (args, pins, signal) => movePin(pins, ARGS.update.parse(args), signal),
   stale(args, pins, signal) {
@@ -82,8 +97,12 @@ function rightsFor(op: PinOp, [path]: readonly unknown[]): Need {
 }
 
 function callerOf(limit: Limit, peerId: string): LightCaller {
-  if (limit === undefined) return MEMBER
-  return { ...callerWithin(limit, MEMBER.name), ...(!holds(limit, ['pin.write']) && { claimant: byLightNode(peerId) }) }
+  if (limit === undefined) return { ...MEMBER, peerId }
+  return {
+    ...callerWithin(limit, MEMBER.name),
+    peerId,
+    ...(!holds(limit, ['pin.write']) && { claimant: byLightNode(peerId) }),
+  }
 }
 
 /** What a light client of the cell asks, checked as what comes over the API. @throws {CodedError} E_PARAMETER, and as the operation */

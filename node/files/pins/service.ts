@@ -38,6 +38,8 @@ import { namesOf } from './documents.ts'
 import { drainAndLeave, type Drain, type DrainInit } from './drain.ts'
 import { expirePins, SpaceReporter } from './periodic-tasks.ts'
 import { cellHealth, summaryOf, trackedHealth, type PinHealth } from './health.ts'
+import type { PinVersions } from './optional.ts'
+import { VERSION_CLAIMS } from './claims/version-claims.ts'
 import { placementOf } from './placement.ts'
 import { Reconciler, Recovery, type Recovering } from './reconciler.ts'
 import { StatusPages, Observer, type StatusFilter } from './status.ts'
@@ -64,6 +66,7 @@ export interface NodePinsInit {
   pinsetIndex: PinsetIndex
   proofs: Proofs
   removals?: Removals
+  versions?: () => Promise<PinVersions>
   /** Absent only where there are no blocks to check. */
   guard?: CopyGuard
   /** Asks another member, as `isDrained` of this class answers. */
@@ -123,7 +126,14 @@ export class NodePins implements PinOperations, Service {
       onChange: (cid) => this.#trackerChanged(cid),
     })
     const agreed = (this.#agreed = new AgreedPins({ ...init, clock }))
-    const applied = (this.#applied = new AgreedPins({ cell: asApplied(cell), content, mesh, pinsetIndex, clock }))
+    const applied = (this.#applied = new AgreedPins({
+      cell: asApplied(cell),
+      content,
+      mesh,
+      pinsetIndex,
+      clock,
+      versions: init.versions,
+    }))
     const hasBacklog = (): boolean => this.#reconciler.hasBacklog
     this.#observer = new Observer({ cell, mesh, local, tracker: this.#tracker, hasBacklog, proofs, system: clock.now })
     this.#reconciler = new Reconciler({
@@ -372,9 +382,12 @@ export class NodePins implements PinOperations, Service {
   #changed(keys: readonly string[]): void {
     this.#space.noteCellChange()
     const { tree } = this.#init.cell
-    for (const key of keys) {
-      if (!key.startsWith(PIN)) continue
-      const cid = key.slice(PIN.length)
+    const cidsOf = (prefix: string) =>
+      new Set(keys.flatMap((key) => (key.startsWith(prefix) ? key.split('/')[1]! : [])))
+    const changed = cidsOf(PIN)
+    // The document of a pin also changes when it gains or loses a name.
+    for (const cid of cidsOf(VERSION_CLAIMS).difference(changed)) this.#tellAgreed(cid, pinOf(tree, cid))
+    for (const cid of changed) {
       this.#tellAgreed(cid, pinOf(tree, cid))
       this.#reconciler.changed(cid)
     }
@@ -434,6 +447,7 @@ export class NodePins implements PinOperations, Service {
     const { cell, mesh, pinsetIndex, clock = steadyClock() } = this.#init
     // The time is read first, so that an unconfirmed span that ends meanwhile expires nothing before it has been moved.
     const now = clock.earliest()
+    await (await this.#init.versions?.())?.expire(now)
     await restartClaims({ cell, self: mesh.self }, clock)
     for (let round = 0; round < MAX_EXPIRY_ROUNDS && cell.isLeader; round++) {
       const claims = await expireClaims({ cell, self: mesh.self }, now)

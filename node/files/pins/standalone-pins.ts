@@ -26,6 +26,9 @@ import type { Log } from '../../base/telemetry/log.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import {
   claimantFor,
+  claimOf,
+  OWNER,
+  withoutShortening,
   refuseWeakening,
   withClaim,
   withMovedClaim,
@@ -48,7 +51,7 @@ import {
   refuseCopies,
   type OwnPin,
 } from './own-pin.ts'
-import { askedMetadata, fileNameIn } from './marks/file-name.ts'
+import { askedMetadata, asNoted, splitFileName, withoutOneName } from './marks/file-name.ts'
 import type { PinContent, PinMesh } from './ports.ts'
 import { Tracker, type Tracked } from './tracker/index.ts'
 import { untilPinned } from './wait.ts'
@@ -138,7 +141,11 @@ export class OwnPins implements PinOperations, Service {
     const period = beginPeriod(this.#clock)
     const asked = pinRequestOf(options, period.start)
     const change = (before: ClaimedPin | undefined): ClaimedPin => {
-      const request = { ...asked, ...askedMetadata(options, before?.metadata, this.#clock.now()) }
+      const terms = options.added ? withoutShortening(asked, claimOf(before, OWNER)) : asked
+      const request = {
+        ...terms,
+        ...askedMetadata(asNoted(options, this.#clock.now()), before?.metadata, this.#clock.now()),
+      }
       if (options.keepRecursive) refuseWeakening(cid, before, request)
       return withClaim(before, claimantFor(cid, request), request)
     }
@@ -154,7 +161,11 @@ export class OwnPins implements PinOperations, Service {
 
   async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
     const { cid, pin } = await this.#known(path, signal)
-    const left = await this.#change(cid, (before) => before && withoutClaims(before, which), signal)
+    const left = await this.#change(
+      cid,
+      (before) => withoutOneName(before, which.name) ?? (before && withoutClaims(before, which)),
+      signal,
+    )
     const remaining = left && { remaining: claimedOf(cid, left).claims.map(claimDocumentOf) }
     return { ...this.#document(cid, pin), ...remaining }
   }
@@ -340,10 +351,11 @@ export class OwnPins implements PinOperations, Service {
         ? { ...who, ...(await this.#held(cid)), reason: null, attempts: 0, progress: null }
         : { ...who, ...tracked, since: timeOf(tracked.since) }
     const pinned = copy.status === 'pinned' ? 1 : 0
+    const { fileName } = splitFileName(metadata)
     return {
       cid,
       name,
-      ...fileNameIn(metadata),
+      ...(fileName !== undefined && { fileName }),
       isOwn: true,
       replicationMin: 1,
       replicationMax: 1,

@@ -2,6 +2,7 @@ import type { EarlyContext } from '../../base/host/node-context.ts'
 import { countingLog } from '../../base/telemetry/counting-log.ts'
 import type { PinCounters } from './metrics.ts'
 import { createPins, type PinService, type PinsInit } from './open.ts'
+import { pinNames } from './optional.ts'
 import type { PinsetIndex } from './pinset-index.ts'
 
 /** These parts open before the pins, and the context does not offer them. */
@@ -35,5 +36,6 @@ export function openPins(node: EarlyContext, { content, database, pinsetIndex, c
     onAudit: (result) => counts.audit(result),
     onRefused: (_peer, code) => counts.refused('audit', code),
     judge,
+    versions: async () => (await node.load(pinNames)).versions!,
   })
 }

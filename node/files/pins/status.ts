@@ -7,10 +7,9 @@ import type { PinStatus, PinStatusDocument, PinStatusListDocument, PinCopy } fro
 import type { AgreedPins } from './pinset.ts'
 import type { PinMesh, PinCell, Proofs } from './ports.ts'
 import type { LocalPins } from '../content/index.ts'
-import { timeOf } from './documents.ts'
+import { namesOfPin, timeOf } from './documents.ts'
 import { reasonOf, type Tracker } from './tracker/index.ts'
 import { ASK_MS, askHolder, MAX_ASKED_CIDS, type HolderAnswer, type ObservedCopy } from './holders.ts'
-import { fileNameIn } from './marks/file-name.ts'
 import type { Observing } from './types.ts'
 import { copiesOf } from './copies/hosted.ts'
 import { totalOf } from './copies/total-text.ts'
@@ -201,10 +200,11 @@ export class Observer {
       ({ peerId }) => domains.get(peerId) ?? peerId,
     )
     const hosts = copiesOf(this.#init.cell.tree, pin.cid)
+    const { fileName } = namesOfPin(this.#init.cell.tree, pin)
     return {
       cid: pin.cid,
       name: pin.name,
-      ...fileNameIn(pin.metadata),
+      ...(fileName !== undefined && { fileName }),
       replicationMin: pin.min,
       replicationMax: pin.max,
       pinned: new Set(pinned).size,

@@ -78,6 +78,7 @@ export function claimText({ kind, id = '', expires }: PinClaim): string {
   const who = {
     owner: 'the owner',
     name: `the name ${name}`,
+    versions: 'the versions of names',
     glyph: 'the glyph',
     token: `the token of ${id}`,
     job: 'a job',

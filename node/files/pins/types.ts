@@ -17,7 +17,7 @@ import type {
   PinWait,
   RepairPlanDocument,
 } from './schemas.ts'
-import type { AddPinRow } from './schemas.ts'
+import type { Addition, AddPinRow } from './schemas.ts'
 
 /**
  * The operations on a node's pinset. On a full node that is the agreed pinset of its cell; on a node that is in no cell
@@ -114,8 +114,10 @@ export interface PinningContentOperations extends Omit<ContentOperations, 'add'>
 
 export interface PinningAddOptions extends AddOptions {
   pin?: PinOptions
-  /** Whether a pin without a name notes the name of its file. */
-  notesNames?: boolean
+  /** Each root becomes a version of `pin.name`, or with `isOfPaths` of the name of its file. Absent makes no name. */
+  naming?: Pick<Addition, 'source' | 'isNameGiven' | 'keep' | 'allowEmpty'> & { isOfPaths: boolean }
+  /** Takes the place of the plain pin, where the content is also shared or published. */
+  commit?: (cid: string, options: PinOptions) => Promise<PinDocument>
   /** With `pin`: goes on until copies are held. */
   wait?: PinWait
 }

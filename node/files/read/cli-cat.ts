@@ -1,18 +1,23 @@
 import { createClient } from '../../base/cli/client.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
-import { contentToRead } from '../pins/index.ts'
+import { atFlag, contentToRead } from '../pins/index.ts'
 import { readContent } from '../content/index.ts'
 import { examples, sizeArgument, type Register } from '../../base/cli/program.ts'
 
 export const register: Register = (program, io) => {
-  const command = staleFlag(program.command('cat <cid>'), io)
-    .description('write a file (CID or CID/path) to stdout')
+  const command = atFlag(staleFlag(program.command('cat <cid>'), io))
+    .description('write a file (a CID or a name, with a path below it) to stdout')
     .option('--offset <bytes>', 'start at this byte, such as 0 or 64KiB', sizeArgument)
     .option('-l, --length <bytes>', 'the maximum number of bytes', sizeArgument)
-    .action(async (path: string, range: { offset?: number; length?: number }) => {
+    .action(async (path: string, { at, ...range }: { offset?: number; length?: number; at?: string }) => {
       const client = createClient(io)
-      const wanted = { path: await contentToRead(client, io, path), ...range }
+      const wanted = { path: await contentToRead(client, io, path, at), ...range }
       for await (const chunk of client.bytes(readContent, wanted)) await io.write(chunk)
     })
-  examples(command, 'kairos cat bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e')
+  examples(
+    command,
+    'kairos cat bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e',
+    'kairos cat notes.txt~1',
+    'kairos cat survey/sites.csv --at 7d',
+  )
 }

@@ -1,9 +1,9 @@
 import { command } from '../../../protocols/shared/advice.ts'
-import { pins, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { pins, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
 import { MESH, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { sharesOfKind } from '../../mesh/shares/index.ts'
-import { fileNameIn, grantsOn, type Grant } from '../pins/index.ts'
+import { grantsOn, namesOfPin, type Grant } from '../pins/index.ts'
 
 const OF_MESH: Shared = { kind: 'chain', name: 'members, T_sync, epochs and motions', audience: MESH, end: null }
 
@@ -12,11 +12,12 @@ export function* listSharedContent({ cellState, clock }: NodeContext): Generator
   const { tree } = cellState!
   yield OF_MESH
   yield* sharesOfKind(tree, 'tenant')
-  for (const pin of pins(tree)) for (const grant of grantsOn(tree, pin, clock.latest())) yield* rowsOf(pin, grant)
+  for (const pin of pins(tree)) for (const grant of grantsOn(tree, pin, clock.latest())) yield* rowsOf(tree, pin, grant)
 }
 
-function rowsOf({ cid, name, metadata }: AgreedPin, { reason, audience }: Grant): Shared[] {
-  const row = { kind: reason, name: cid, label: name || (fileNameIn(metadata).fileName ?? ''), audience }
+function rowsOf(tree: Tree, pin: AgreedPin, { reason, audience }: Grant): Shared[] {
+  const { cid, name } = pin
+  const row = { kind: reason, name: cid, label: name || (namesOfPin(tree, pin).fileName ?? ''), audience }
   if (reason === 'pin') return [row]
   if (reason === 'public') return [{ ...row, audience: ['public'], end: command('pin add', [cid, '--no-public']) }]
   if (reason === 'copy') return [{ ...row, end: command('pin add', [cid, '--without', audience.join(',')]) }]

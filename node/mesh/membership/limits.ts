@@ -1,6 +1,6 @@
 import { MAX_ALLOW_BYTES, type Member, type Role } from '../../../protocols/admission/index.ts'
 import { declaredLimits } from '../../base/host/catalog.ts'
-import { LIGHT_RIGHTS, requireRight } from '../../base/host/member-limit.ts'
+import { LIGHT_RIGHTS, holds, requireRight } from '../../base/host/member-limit.ts'
 import type { Authorizer } from '../../base/http/dispatcher.ts'
 import { invalid, parseRights, rightText } from '../../base/http/right-list.ts'
 import { ALL_RESOURCES, type OtherNeed, type Resource } from '../../base/http/rights.ts'
@@ -45,8 +45,8 @@ export function parseLimit(role: Role, words: readonly string[] = [role === 'lig
 
 /** Refuses at once, and with the name of the right, the calls that this node's peers would refuse or ignore. */
 export function explainLimit(self: Member): Authorizer {
-  return ({ action, resources }, { params }) => {
-    if (action === undefined) return
+  return ({ action, orActions, resources }, { params }) => {
+    if (action === undefined || (orActions !== undefined && holds(self.allow, orActions))) return
     const given = resources?.(params) ?? [ALL_RESOURCES]
     const check = (one: string, resource?: Resource): void => {
       const known = declaredLimits('actions').get(one)

@@ -1,6 +1,16 @@
 // What other features may import from this one.
 export { askAudiences, checkShare, recordShare } from './any-role.ts'
-export { audienceOf, audienceOfAll, MAX_SHARES, shareOf, shares, sharesOfKind, type Share } from './commands.ts'
+export {
+  audienceOf,
+  audienceOfAll,
+  MAX_CELLS,
+  MAX_SHARES,
+  shareOf,
+  shares,
+  shareSet,
+  sharesOfKind,
+  type Share,
+} from './commands.ts'
 export { shareParam, shareRights } from './params.ts'
 export { parseAudience, setShare } from './set-share.ts'
 export { confirmOpenings, listAllOpenings } from './restored.ts'

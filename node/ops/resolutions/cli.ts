@@ -127,7 +127,7 @@ async function pinDocument(io: Io, given: string, pinName: string): Promise<stri
     throw noDocument(`${given} is a directory`, `run \`kairos add -r ${shellWord(given)}\`, and give the CID`)
   let cid = ''
   const body = { type: BYTES_TYPE, chunks: readSource(io, given) }
-  for await (const row of client.upload(addContent, { pin: true, pinName, share: ['mesh'] }, body))
+  for await (const row of client.upload(addContent, { pin: true, pinName, makesName: false, share: ['mesh'] }, body))
     if ('cid' in row) cid = row.cid
   return cid
 }

@@ -113,7 +113,7 @@ function throwIf(error: Error | undefined): void {
 
 export function createOnLightNode(node: NodeContext): RunningFeature<Tokens> {
   const verifier = new LightVerifier(new TokenStatusAsker(node), node.clock.latest)
-  node.api.authorize(authorizeNames(node.membership.self.cell))
+  node.api.authorize(authorizeNames(node))
   const authenticate = (proof: unknown): Promise<Caller> => {
     if (typeof proof === 'string') return verifier.authenticate(proof)
     throw new CodedError('E_UNAUTHORIZED', 'a light node accepts tokens, but no client certificates')

@@ -61,7 +61,7 @@ function createOnFullNode(node: NodeContext): RunningFeature<Tokens> {
     seal: async (purpose, secret) => secretsOf(node).seal(purpose, secret),
     unseal: async (purpose, box) => secretsOf(node).unseal(purpose, box),
   }
-  node.api.authorize(authorizeNames(node.membership.self.cell))
+  node.api.authorize(authorizeNames(node))
   const recorded = node.metrics.gauge('kairos_tokens_recorded_entries', 'Tokens that the cell has recorded')
   const rules = node.metrics.gauge('kairos_tokens_policy_entries', 'Rules of the policy of the cell')
   node.metrics.beforeScrape(() => {

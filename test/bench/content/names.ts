@@ -3,7 +3,7 @@ import { fromSorted, pathTo, root, type Tree } from '../../../consensus/cell-sta
 import { versionsIn } from '../../../consensus/light/name-proof.ts'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { CellState } from '../../../node/mesh/cell/types.ts'
-import { agreedNames } from '../../../node/files/names/commands.ts'
+import { agreedNames } from '../../../node/files/pins/marks/name-readers.ts'
 import type { NodeContext } from '../../../node/base/host/node-context.ts'
 import { AttestedStates } from '../../../node/files/names/attested-states.ts'
 import { OwnNames } from '../../../node/files/names/own-names.ts'
@@ -27,8 +27,7 @@ export async function benchNames(): Promise<Report> {
   const state = root(tree).bytes
   const own = new OwnNames(
     { tree, read: async () => undefined } as CellState,
-    BY,
-    (peerId) => peerId,
+    { notesFor: async () => [], allNotes: async () => new Map() },
     () => false,
   )
   const nameAt = (turn: number): string => all[(turn * STRIDE) % COUNT]!
@@ -40,11 +39,12 @@ export async function benchNames(): Promise<Report> {
       // It is refused: how long the search for the nearest takes is the question.
     }
   }
+  const { signal } = new AbortController()
   const elsewhere = await cellElsewhere(tree)
   return {
     figures: [
-      await timed('first page of `name ls`', '≤ 50', 100, () => own.page({ limit: 100 })),
-      await timed('resolving a name', '≤ 1', 10_000, (turn) => own.get(nameAt(turn))),
+      await timed('first page of `name ls`', '≤ 50', 100, () => own.page({ limit: 100 }, () => true, signal)),
+      await timed('resolving a name', '≤ 1', 10_000, (turn) => own.history(nameAt(turn), signal)),
       await timed('resolving a name of another cell', '≤ 50', 1_000, (turn) => elsewhere.find(nameAt(turn))),
       await timed('of that, proving the name and checking the proof', undefined, 1_000, prove),
       await timed('refusing a name that there is not, with the nearest', undefined, 100, mistype),

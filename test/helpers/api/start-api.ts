@@ -86,6 +86,7 @@ async function featuresOf(
     services: {},
   }
   const global = { t: [0, 0], collapsed: false }
+  const provided = new Map()
   const context = {
     ...node,
     chain: {
@@ -109,6 +110,7 @@ async function featuresOf(
     },
     content: {
       stored: async () => undefined,
+      has: async () => false,
       space: async () => ({ freeBytes: 2 ** 40, totalBytes: 2 ** 40 }),
       ...GLYPH_CONTENT,
       repo: { stat: async () => EMPTY_REPO },
@@ -121,7 +123,7 @@ async function featuresOf(
     pins: {
       operations: node.operations.pins,
       counts: {},
-      deferred: { list: async () => [], cancel: async () => undefined },
+      deferred: { list: async () => [], cancel: async () => undefined, newest: async () => undefined },
     },
     cellState: NAMED.cell,
     membership: {
@@ -151,10 +153,12 @@ async function featuresOf(
     events: new EventLog(),
     store: () => new MemorySublevel(),
     ifRunning: () => undefined,
+    use: ({ name }) => provided.get(name),
   } as unknown as NodeContext
   const sections = node.config as unknown as Record<string, unknown>
   const running = FAKED_FEATURES.map(async (feature) => {
     const created = await (await feature.service?.())?.create(context, sections[feature.name])
+    provided.set(feature.name, created?.provides)
     return created === undefined ? [] : withHandlers(feature, created)
   })
   return (await Promise.all(running)).flat()

@@ -88,6 +88,8 @@ export async function cellWithSite(cid: string, by: string, key: Ed25519PrivateK
     isLeader: true,
     read: async () => undefined,
     submit: async () => ({ ok: true }),
+    requireKnown: async () => undefined,
+    requireCurrent: () => undefined,
     subscribe: () => () => undefined,
   }
   const genesis = createGenesis([{ peerId: by, name: 'one', role: 'full', cell: 'home' }], { name: 'names' })

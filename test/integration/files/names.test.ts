@@ -51,7 +51,8 @@ describe('names of a cell of two', () => {
     await did('a', 'name', 'set', 'model', second)
     await eventually('the pin has followed', async () => (await pinned()).join() === second)
     expect(await did('a', 'name', 'followed')).to.equal(`model: ${second} is kept`)
-    expect(await did('a', 'pin', 'rm', '@model')).to.equal(`unpinned ${second}`)
+    expect(await did('a', 'pin', 'rm', '@model')).to.include('model is followed no more')
+    await did('a', 'name', 'rm', 'model')
     expect(await pinned()).to.deep.equal([])
   })
 
@@ -69,29 +70,32 @@ describe('names of a cell of two', () => {
       'the claim of the owner has expired',
       async () => !(await did('b', 'pin', 'ls', cid)).includes('the owner'),
     )
+    await did('a', 'name', 'rm', 'twice')
     expect(await did('a', 'pin', 'rm', cid, '--all-claims')).to.equal(`unpinned ${cid}`)
     expect(await did('a', 'name', 'followed')).not.to.include('twice')
-    await did('a', 'name', 'rm', 'twice')
   })
 
   it('survive a snapshot and a restart, and come into another cell with their past', async () => {
     await did('a', 'name', 'set', 'site', await add('a', 'second'))
-    const history = JSON.parse(await did('a', 'name', 'history', 'site', '--json'))
-    expect(history.versions).to.have.length(2)
+    const historyAt = async (node) => {
+      const { versions } = JSON.parse(await did(node, 'name', 'history', 'site', '--json'))
+      return versions.map(({ number, cid, time, by, files }) => ({ number, cid, time, by, files }))
+    }
+    const history = await historyAt('a')
+    expect(history).to.have.length(2)
     await did('a', 'cell', 'snapshot')
     for (const node of ['a', 'b']) await cell.end(node)
     for (const node of ['a', 'b']) await cell.run(node)
     await cell.leader()
-    expect(JSON.parse(await did('b', 'name', 'history', 'site', '--json'))).to.deep.equal(history)
+    expect(await historyAt('b')).to.deep.equal(history)
     const file = cell.stage.path('state.jsonl')
-    expect(await did('a', 'state', 'export', '-o', file)).to.match(/ and 3 names to /)
+    expect(await did('a', 'state', 'export', '-o', file)).to.match(/ and 2 names to /)
 
     await did('other', 'init', '--profile', 'test')
     await cell.stage.run('other')
     expect(await did('other', 'state', 'import', file, '--rmin', '1', '--allocations', '')).to.match(
-      /^3 names imported$/m,
+      /^2 names imported$/m,
     )
-    const brought = JSON.parse(await did('other', 'name', 'history', 'site', '--json'))
-    expect(brought.versions).to.deep.equal(history.versions)
+    expect(await historyAt('other')).to.deep.equal(history)
   })
 })

@@ -38,6 +38,24 @@ for (const source of ['store', 'backup'])
       await did('repo', 'verify')
     })
 
+    it('has the versions of its file as a name, and shares no more than before', async () => {
+      await eventually('the notes are converted', async () => {
+        const { pins } = await stage.json(node, ['pin', 'ls', '--metadata', 'kairos-file-name=notes.txt'])
+        return pins.length === 0
+      })
+      const { kind, versions } = await stage.json(node, ['name', 'history', 'notes.txt'])
+      expect([kind, ...versions.map(({ number, cid }) => `${number} ${cid}`)]).to.deep.equal([
+        'added',
+        `2 ${contents.second}`,
+        `1 ${contents.first}`,
+      ])
+      expect(await did('cat', 'notes.txt~1')).to.equal('one')
+      expect(await did('share', 'ls'))
+        .to.include('survey')
+        .and.not.include('notes.txt')
+        .and.not.include('large')
+    })
+
     it('has its snapshot', async () => {
       expect(await did('memory', contents.snapshot)).to.match(/signer: +desk\nverified: +yes/)
     })

@@ -16,7 +16,7 @@ export const SCALED: Edit[] = [
   limit('consensus/kv/limits.ts', 'MAX_HISTORY_REVISIONS', 8),
   limit('consensus/raft/ports.ts', 'snapshotEvery', 32),
   limit('consensus/raft/ports.ts', 'keepEntries', 8),
-  limit('node/files/names/commands.ts', 'MAX_VERSIONS', 3),
+  limit('node/files/pins/marks/name-readers.ts', 'MAX_LISTED', 3),
   limit('node/mesh/chain/chain.ts', 'STATE_EVERY', 16),
   limit('node/mesh/chain/epochs/landmarks.ts', 'MAX_LANDMARKS', 16),
   limit('node/mesh/chain/service.ts', 'validator', 8),

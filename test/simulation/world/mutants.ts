@@ -21,13 +21,7 @@ export const MUTANTS: Record<string, Mutant> = {
     check: /private content leaves its cell/,
   },
   'keeper-is-not-awaited': {
-    changes: [
-      [
-        'node/files/names/name-claims.ts',
-        'return !awaitsKeeper(this.#cell.tree, earlier, present, hasLeft)',
-        'return true',
-      ],
-    ],
+    changes: [['node/files/names/keepers.ts', 'if (!isSetName(tree, name)) return false', 'return false']],
     check: /gives up a data set too early/,
   },
   'doctor-always-content': {

@@ -6,6 +6,18 @@ async function named(s) {
   return [name]
 }
 
+async function changed(s) {
+  const [name] = await named(s)
+  await s.did('name', 'set', name, await s.content())
+  return [name]
+}
+
+async function added(s) {
+  const name = s.name()
+  await s.did('add', '-Q', await s.file(name), '--name', name)
+  return [name]
+}
+
 async function published(s) {
   const [name] = await named(s)
   await s.did('name', 'publish', name)
@@ -19,6 +31,9 @@ export const CASES: Cases = {
   'name get': { args: named, says: /^baf/m, has: 'cid' },
   'name ls': { args: named, says: /baf/, has: 'names' },
   'name rm': { args: named, says: /removed/, has: 'name' },
+  'name revert': { args: changed, says: /before it was baf/, has: 'was' },
+  'name keep': { args: async (s) => [...(await changed(s)), '1'], says: /has dropped/, has: 'dropped' },
+  'name mv': { args: async (s) => [...(await added(s)), s.name()], says: /is now called/, has: 'cid' },
   'name history': { args: named, says: /baf/, has: 'versions' },
   'name followed': {
     args: async (s) => (await s.did('pin', 'add', `@${await named(s)}`, '--follow'), []),

@@ -6,7 +6,7 @@ import type { Client } from '../../../base/cli/client.ts'
 import type { NodeContext, Operations } from '../../../base/host/node-context.ts'
 import { BYTES_TYPE } from '../../../base/http/route.ts'
 import { listDirectory, readContent } from '../../../files/content/routes.ts'
-import { contentMeant, removeName } from '../../../files/pins/index.ts'
+import { contentMeant } from '../../../files/pins/index.ts'
 import { addContent, addPin, getPin, removePin } from '../../../files/pins/routes.ts'
 import type { PinDocument } from '../../../files/pins/schemas.ts'
 import type { TreeContext } from '../../../files/trees/index.ts'
@@ -221,9 +221,7 @@ export class KairosNode implements AsyncDisposable {
   }
 
   async unpin(cid: string, options?: CallOptions): Promise<void> {
-    const client = this.#client(options)
-    const path = await contentMeant(client, cid)
-    if ((await removeName(client, cid, path)) === undefined) await client.ask(removePin, { path })
+    await this.#client(options).ask(removePin, { path: cid })
   }
 
   /** Reads a file by its CID, a path below a CID, or the name of its pin. Await all bytes, or iterate over the chunks. */

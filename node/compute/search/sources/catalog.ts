@@ -5,8 +5,8 @@ import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { OWNER } from '../../../base/http/caller.ts'
-import { agreedNames, listNames } from '../../../files/names/index.ts'
-import { allNamesOf, readsOf, type PinDocument } from '../../../files/pins/index.ts'
+import { listNames } from '../../../files/names/index.ts'
+import { agreedNames, allNamesOf, readsOf, type PinDocument } from '../../../files/pins/index.ts'
 
 const PAGE = 500
 const PAGE_TIMEOUT_MS = 10_000
@@ -182,7 +182,7 @@ export class Catalog {
     for (let after: string | null | undefined; after !== null;) {
       const params = { limit: PAGE, ...(after && { after }) }
       const { document } = await this.#node.api.call(listNames, params, { caller: OWNER, signal: briefly(signal) })
-      for (const { name, cid, time } of document.entries) {
+      for (const { name, cid, time } of document.entries.filter(({ kind }) => kind !== 'added')) {
         gone.delete(name)
         this.#setName(name, { cid, time: Date.parse(time) })
       }

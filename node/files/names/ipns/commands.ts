@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { defineCommand, defineFeatureMap, pinCidSchema, peerIdSchema } from '../../../../consensus/cell-state/index.ts'
-import { agreedNames, nameSchema, nameSet } from '../commands.ts'
+import { nameSchema, nameSet } from '../commands.ts'
+import { agreedNames } from '../../pins/index.ts'
 import { boxSchema } from '../../../mesh/cell/index.ts'
 
 /** `k51…`; that of an RSA key is as long. */

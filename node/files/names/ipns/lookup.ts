@@ -1,6 +1,6 @@
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { follows } from '../../pins/index.ts'
-import { agreedNames } from '../commands.ts'
+import { agreedNames } from '../../pins/index.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
 import { imports, publications } from './commands.ts'
 import type { OutsideRecords } from './outside.ts'

@@ -4,7 +4,7 @@ import { requestOf, type Generation } from '../../../../consensus/cell-state/ind
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { CellSecrets, CellState } from '../../../mesh/cell/index.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
-import { agreedNames } from '../commands.ts'
+import { agreedNames } from '../../pins/index.ts'
 import { isRecordOpen } from '../sharing.ts'
 import { addressOf } from './address.ts'
 import { namePublish, nameUnpublish, publications, type Publication } from './commands.ts'

@@ -8,7 +8,7 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import { servePeer } from '../../../base/http/peer-route.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { markAsForeign, timeOf } from '../../pins/index.ts'
-import { agreedNames } from '../commands.ts'
+import { agreedNames } from '../../pins/index.ts'
 import type { OwnNames } from '../own-names.ts'
 import { askRecord } from '../peer-routes.ts'
 import type * as routes from '../routes.ts'
@@ -18,6 +18,8 @@ import { askCellsForRecord } from './cell-records.ts'
 import { checkIpns } from './checks.ts'
 import { imports, nameUnpublish, publications } from './commands.ts'
 import { IpnsResolver, refuseUnknownAddress } from './resolver.ts'
+import type { MakeSet } from '../follow-service.ts'
+import { NAME } from '../commands.ts'
 import { IpnsImporter } from './importer.ts'
 import { createLookup, type IpnsNames } from './lookup.ts'
 import { OutsideRecords } from './outside.ts'
@@ -41,7 +43,7 @@ export interface Ipns extends Pick<RunningFeature, 'tasks' | 'checks' | 'onRewin
 type Cell = NonNullable<NodeContext['cellState']>
 
 /** IPNS names: those of others, and names of the cell that others can follow. */
-export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
+export function createIpns(node: NodeContext, own: OwnNames | undefined, makeSet: MakeSet): Ipns {
   const { cellState: cell } = node
   const { records } = node.network
   const ofCells = async (address: string, signal: AbortSignal): Promise<Uint8Array[]> => {
@@ -83,7 +85,7 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined): Ipns {
     onRewind: async (generation) => (generation.by === self ? publisher.skipLostSequences(generation) : undefined),
     checks: () => checkIpns(cell.tree, hasOtherHolder(node, cell) ? publisher.untaken : [], node.clock.now()),
     serveRoutes: (route) => [
-      ...publishing(route, node, own, cell, publisher),
+      ...publishing(route, node, makeSet, cell, publisher),
       ...importing(route, own, cell, { resolver, importer, outside }),
     ],
     about: (name) => aboutIn(cell, name),
@@ -118,6 +120,7 @@ function hasOtherHolder({ membership }: NodeContext, { tree }: Cell): boolean {
 }
 
 function aboutIn({ tree }: Cell, name: string): ReturnType<Ipns['about']> {
+  if (!NAME.test(name)) return { ipns: null, follows: null }
   const published = publications.get(tree, name)
   const followed = imports.get(tree, name)
   return {
@@ -139,15 +142,15 @@ function ownCid({ tree }: Cell, address: string): string | undefined {
 function publishing(
   route: typeof routes,
   { events, membership }: NodeContext,
-  own: OwnNames,
+  makeSet: MakeSet,
   cell: Cell,
   publisher: IpnsPublisher,
 ): Handler[] {
   const { peerId: by } = membership.self
   return [
-    serve(route.publishName, async ({ params: { name, key }, signal }) => {
+    serve(route.publishName, async ({ params: { name, key }, caller, signal }) => {
       const given = key === undefined ? undefined : privateKeyIn(Buffer.from(key, 'base64'))
-      await own.read(name)
+      await makeSet(name, { caller, signal })
       const { address, cid, record, holders } = await publisher.publish(name, signal, given)
       const ipns = `/ipns/${address}`
       events.publish('name', { change: 'published', name, cid, ipns, by })

@@ -4,14 +4,13 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
 import type { Call } from '../../../base/http/serve.ts'
 import type { AddRow } from '../../content/index.ts'
-import { OWNER } from '../claims/claims.ts'
-import { pinCidOfText } from '../documents.ts'
 import { requireMayShare } from '../marks/mark-rights.ts'
 import { markedPin, markedStatus } from '../marks/marked-documents.ts'
 import { pinNames } from '../optional.ts'
-import type { AddPinRow, PinDocument } from '../schemas.ts'
+import type { Addition, AddPinRow, PinDocument, PinOptions } from '../schemas.ts'
 import { pinsOf } from '../unavailable.ts'
 import { untilHosted } from './add-hosted.ts'
+import type { Add } from './add-openly.ts'
 import type { addContent } from './add-route.ts'
 
 type AddCall = Call<ParamsOf<typeof addContent>>
@@ -20,16 +19,27 @@ type AddCall = Call<ParamsOf<typeof addContent>>
 const PATIENCE_MS = 10_000
 
 /** Adds content, and makes it the newest version of a shared name. */
-export async function* addDataSet(
-  node: NodeContext,
-  call: AddCall,
-  add: () => AsyncIterable<AddRow | AddPinRow>,
-): AsyncGenerator<AddRow | AddPinRow> {
+export async function* addDataSet(node: NodeContext, call: AddCall, add: Add): AsyncGenerator<AddRow | AddPinRow> {
   const { params, caller, signal } = call
-  const [pins, name] = [pinsOf(node), await checkRequest(node, call)]
-  const roots = new Map<string, { wasPinned: boolean }>()
-  for await (const row of add()) {
-    if ('pending' in row)
+  const [pins, names, name] = [pinsOf(node), await node.load(pinNames), await checkRequest(node, call)]
+  let made: PinDocument | undefined
+  const commit = async (
+    cid: string,
+    { added = {}, mode: _mode, expiresInSeconds: _expires, ...pin }: PinOptions,
+  ): Promise<PinDocument> => {
+    const { name: named, keep, allowEmpty, ...about } = added
+    if (named === undefined)
+      throw new CodedError('E_INVALID_INPUT', `nothing was shared, because ${name} needs content with one root`)
+    const how = { share: params.share, with: params.with, keep, allowEmpty }
+    const version = await names.set(
+      { name, cid, ...JSON.parse(JSON.stringify(how)), added: about, pin },
+      { caller, signal },
+    )
+    await keepSpelling(node, name, cid, added, signal)
+    return (made = { ...(await pins.get(cid, signal)), ...(version && { version }) })
+  }
+  for await (const row of add(commit)) {
+    if ('pending' in row && made === undefined)
       throw new CodedError(
         'E_NO_QUORUM',
         `${name} is not shared, because it is not pinned yet: ${row.pending.reason}`,
@@ -37,25 +47,26 @@ export async function* addDataSet(
           hint: 'this node keeps the content; run the command again when the cell is back',
         },
       )
-    if (!('cid' in row)) continue
-    // The pin is made only after the last of these rows.
-    if (params.wrap ? row.path === '' : !row.path.includes('/'))
-      roots.set(pinCidOfText(row.cid), { wasPinned: await isPinnedByOwner(node, row.cid, signal) })
-    yield row
+    if ('cid' in row) yield row
   }
-  const [root, ...others] = roots
-  if (root === undefined || others.length > 0)
-    throw new CodedError('E_INVALID_INPUT', `the content is pinned but not shared, because ${name} needs one root`)
-  const [cid, { wasPinned }] = root
-  const change = { name, cid, ...(params.share && { share: params.share }), ...(params.with && { with: params.with }) }
-  const names = await node.load(pinNames)
-  await names.set(change, { caller, signal })
-  // The name keeps a version for as long as it is needed. The claim that `add` has just made would keep it for ever.
-  const isOfName = (await pins.get(cid, signal)).claims?.some(({ kind, id }) => kind === 'name' && id === name)
-  if (isOfName && !wasPinned) await pins.remove(cid, signal)
   const isReadable = await names.untilReadable(name, signal)
-  yield { pin: markedPin(node, await pins.get(cid, signal)), shared: { cell: node.membership.self.cell, isReadable } }
-  yield* untilKept(node, cid, call)
+  yield { pin: markedPin(node, made!), shared: { cell: node.membership.self.cell, isReadable } }
+  yield* untilKept(node, made!.cid, call)
+}
+
+/** `--with` shares `Survey` as `survey`. If `Survey` is a name too, it must not stay behind at an older version. */
+async function keepSpelling(
+  node: NodeContext,
+  name: string,
+  cid: string,
+  added: Addition,
+  signal: AbortSignal,
+): Promise<void> {
+  const spelt = added.isNameGiven ? name : (added.source?.split(/[/\\]/).at(-1) ?? name)
+  if (spelt === name || spelt.toLowerCase() !== name) return
+  const known = await (await node.load(pinNames)).meant(spelt, signal).catch(() => undefined)
+  if (known?.name === spelt)
+    await pinsOf(node).add(cid, { added: { ...added, name: spelt, isNameGiven: true } }, signal)
 }
 
 /** Refuses what would fail later, before anything is read. @returns the name */
@@ -69,13 +80,6 @@ async function checkRequest(node: NodeContext, { params, caller }: AddCall): Pro
   names.checkNew(name)
   for (const cells of [share, keepers]) if (cells !== undefined) await requireMayShare(node, caller, { share: cells })
   return name
-}
-
-function isPinnedByOwner(node: NodeContext, cid: string, signal: AbortSignal): Promise<boolean> {
-  const isOwners = ({ claims }: PinDocument): boolean => claims?.some(({ kind }) => kind === OWNER) ?? true
-  return pinsOf(node)
-    .get(cid, signal)
-    .then(isOwners, (error: unknown) => codeOf(error) !== 'E_PIN_UNKNOWN')
 }
 
 /** The cell goes on making the copies after this wait. Only a caller that has asked to wait fails for a missing one. */

@@ -1,5 +1,5 @@
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
-import { isNamed } from '../../../../protocols/shared/content-path.ts'
+import { isNameOrLabel } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -67,7 +67,7 @@ async function addPublished(
   const proposer = { cell, self: node.membership.self.peerId }
   const isConfirmed = marks.confirmPublic === true
   await cell.read()
-  const path = isNamed(given) ? await resolveName(node, given, isConfirmed, signal) : given
+  const path = isNameOrLabel(given) ? await resolveName(node, given, isConfirmed, signal) : given
   const cid = pinCidOf(await node.content.resolve(path, signal))
   // The mark of an outside pin limits what it publishes, so such a pin is not refused.
   const isOutside = outsideMarkOf(cell.tree, cid) !== undefined
@@ -86,8 +86,8 @@ async function addPublished(
  */
 export async function requireOwnPath(node: NodeContext, path: string, cid: string, signal: AbortSignal): Promise<void> {
   if (node.cellState === undefined || (await sharingRisk(node, cid, signal)) !== undefined) return
-  const plain = isNamed(path) ? await node.use(pinNames).resolvePath(path, signal) : path
-  const isForeign = isNamed(path) && node.use(pinNames).isForeign(path)
+  const plain = isNameOrLabel(path) ? await node.use(pinNames).resolvePath(path, signal) : path
+  const isForeign = isNameOrLabel(path) && node.use(pinNames).isForeign(path)
   if (!isForeign && (await sharingRisk(node, plain, signal)) === undefined) return
   throw new CodedError(
     'E_INVALID_INPUT',
@@ -111,7 +111,7 @@ async function resolveName(node: NodeContext, path: string, isConfirmed: boolean
 async function resolveOutside(node: NodeContext, path: string, signal: AbortSignal): Promise<string> {
   const outside = await node.load(outsideIpfs)
   outside.requireSources()
-  if (!isNamed(path)) return pinCidOf(await outside.resolve(path, signal))
+  if (!isNameOrLabel(path)) return pinCidOf(await outside.resolve(path, signal))
   const { ipns, resolvePath } = node.use(pinNames)
   await ipns.fetchOutside(path, signal)
   return pinCidOf(await outside.resolve(await resolvePath(path, signal), signal))

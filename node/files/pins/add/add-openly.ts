@@ -6,14 +6,19 @@ import type { Call } from '../../../base/http/serve.ts'
 import { requireMayShare } from '../marks/mark-rights.ts'
 import { cellForMarks, publishWhole } from '../marks/public-marks.ts'
 import { pinSharing } from '../optional.ts'
-import type { AddPinRow } from '../schemas.ts'
+import type { PinningAddOptions } from '../types.ts'
+import { pinsOf } from '../unavailable.ts'
+import type { AddPinRow, PinOptions } from '../schemas.ts'
 import type { addContent } from './add-route.ts'
+
+/** Stores the content of the call. */
+export type Add = (commit?: PinningAddOptions['commit']) => AsyncIterable<AddRow | AddPinRow>
 
 /** Makes each pin of an `add` public, or shares it, before the row that reports it. */
 export async function* addOpenly(
   node: NodeContext,
   call: Call<ParamsOf<typeof addContent>>,
-  add: () => AsyncIterable<AddRow | AddPinRow>,
+  add: Add,
 ): AsyncGenerator<AddRow | AddPinRow> {
   const { params, caller, signal } = call
   const { share } = params
@@ -29,7 +34,13 @@ export async function* addOpenly(
     return { ...(proposer && { public: true }), ...(audience?.length && { share: [...audience] }) }
   }
   const marked = new Map<string, Awaited<ReturnType<typeof mark>>>()
-  for await (const row of add()) {
+  // A share and a public mark belong to the owner's claim, so the content gets that besides its version.
+  const commit = async (cid: string, all: PinOptions) => {
+    const { added, publishes: _publishes, marksPublic: _marks, ...options } = all
+    const { version } = added?.name === undefined ? {} : await pinsOf(node).add(cid, { ...options, added }, signal)
+    return { ...(await pinsOf(node).add(cid, { ...all, added: {} }, signal)), ...(version && { version }) }
+  }
+  for await (const row of add(commit)) {
     if ('cid' in row) {
       yield row
       continue
@@ -38,6 +49,6 @@ export async function* addOpenly(
     const marks = marked.get(cid) ?? (await mark(cid))
     marked.set(cid, marks)
     if ('pending' in row) yield row
-    else yield 'pin' in row ? { pin: { ...row.pin, ...marks } } : { status: { ...row.status, ...marks } }
+    else yield 'pin' in row ? { pin: { ...row.pin, ...marks } } : { ...row, status: { ...row.status, ...marks } }
   }
 }

@@ -3,7 +3,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import type { CID } from 'multiformats/cid'
 import type { Push } from '../../../../protocols/blocks/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import type { Content, AddEntry, AddOptions, AddRow } from '../../content/index.ts'
+import type { Content, AddEntry, AddRow } from '../../content/index.ts'
 import type { AddPinRow, PinDocument, PinOptions, PinWait } from '../schemas.ts'
 import { whileReading } from '../../../base/host/block-buffers.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
@@ -14,19 +14,20 @@ import { waitForCopy } from '../copies/until-held.ts'
 import { pinCidOfText } from '../documents.ts'
 import { isCellAway } from '../errands.ts'
 import { untilPinned } from '../wait.ts'
+import { Roots } from './roots.ts'
 import { WITHOUT_PIN } from './add-route.ts'
 import type { PinningAddOptions, PinningContentOperations } from '../types.ts'
 
-type PinningParts = Pick<Parts, 'content' | 'membership' | 'log' | 'clock' | 'refusals'> & { pins: PinService }
+type PinningParts = Pick<Parts, 'content' | 'membership' | 'log' | 'refusals'> & { pins: PinService }
 
-/** Whoever adds content wants all of it kept, even if an earlier pin of it was direct or had an expiry. */
+/** `add` always asks for a recursive pin, and for a permanent one unless it is told otherwise. */
 const WHOLE_AND_LASTING = { mode: 'recursive', expiresInSeconds: 'never' } as const
 
 type Root = [cid: string, options: PinOptions]
 
 /** Content whose `add` also pins. */
 export function pinningContent(
-  parts: Pick<Parts, 'content' | 'membership' | 'log' | 'clock' | 'refusals' | 'pins'>,
+  parts: Pick<Parts, 'content' | 'membership' | 'log' | 'refusals' | 'pins'>,
 ): PinningContentOperations {
   const { content, pins } = parts
   return {
@@ -52,10 +53,10 @@ export function pinningContent(
 async function* addPinned(
   parts: PinningParts,
   entries: AsyncIterable<AddEntry>,
-  { pin, wait, notesNames, ...options }: PinningAddOptions & { pin: PinOptions },
+  given: PinningAddOptions & { pin: PinOptions },
   signal: AbortSignal,
 ): AsyncGenerator<AddRow | AddPinRow> {
-  const { content, pins } = parts
+  const [{ content, pins }, { pin, wait, naming: _naming, commit, ...options }] = [parts, given]
   const { peerId: self } = parts.membership.self
   const log = parts.log.forComponent('kairos:pins')
   const lease = content.local.hold()
@@ -64,18 +65,18 @@ async function* addPinned(
   try {
     await pushes.open(others, signal)
     const onBlock = (cid: CID, bytes: Uint8Array): Promise<void> => pushes.push(cid, bytes)
-    const roots = new Map<string, Root>()
-    for await (const row of content.add(entries, options, signal, { lease, ...(others.length > 0 && { onBlock }) })) {
-      const isNamed = notesNames && pin.name === undefined && !options.car && row.path !== ''
-      if (isRoot(row, options))
-        roots.set(isNamed ? `${row.cid}/${row.path}` : row.cid, [row.cid, isNamed ? { fileName: row.path } : {}])
+    const roots = new Roots(given)
+    for await (const row of content.add(roots.count(entries), options, signal, {
+      lease,
+      ...(others.length > 0 && { onBlock }),
+    })) {
+      roots.note(row)
       yield row
     }
     await pushes.finish()
     const allocations = pin.allocations ?? pins.placement(pin).filter((peerId) => peerId === self || pushes.has(peerId))
-    const asked = { ...WHOLE_AND_LASTING, ...pin, ...(pin.name !== undefined && { addedAt: parts.clock.now() }) }
-    const all = Array.from(roots.values(), ([cid, named]): Root => [cid, { ...asked, ...named }])
-    yield* pinAll(parts, all, { allocations, wait }, signal)
+    const all = roots.list().map(([cid, added]): Root => [cid, { ...WHOLE_AND_LASTING, ...pin, added }])
+    yield* pinAll(parts, all, { allocations, wait, commit }, signal)
   } finally {
     pushes.abort()
     // From the commit on, gc spares the blocks until their holders have them.
@@ -83,27 +84,33 @@ async function* addPinned(
   }
 }
 
-/** A directory comes after what is in it; the one that wraps all has no name. */
-function isRoot({ path }: AddRow, { wrapWithDirectory }: AddOptions): boolean {
-  return wrapWithDirectory ? path === '' : !path.includes('/')
-}
-
 /** Adds all pins before it waits for any of them. What the cell cannot agree on now is pinned later. */
 async function* pinAll(
   { pins: { operations, beforePin, doneSignal, deferred }, membership, refusals }: PinningParts,
   roots: readonly Root[],
-  { allocations, wait }: { allocations: string[]; wait: PinWait | undefined },
+  {
+    allocations,
+    wait,
+    commit,
+  }: { allocations: string[]; wait: PinWait | undefined; commit: PinningAddOptions['commit'] },
   signal: AbortSignal,
 ): AsyncGenerator<AddPinRow> {
   const agreed: PinDocument[] = []
-  let away: unknown
+  const pin = commit ?? ((cid: string, options: PinOptions) => operations.add(cid, options, signal))
+  let [away, refusal]: unknown[] = []
   for (const [root, options] of roots) {
     if (away === undefined)
       try {
         await beforePin?.(root, options, signal)
-        agreed.push(await operations.add(root, { ...options, ...(allocations.length > 0 && { allocations }) }, signal))
+        await deferred.requireNoneOf(options.added?.name)
+        agreed.push(await pin(root, { ...options, ...(allocations.length > 0 && { allocations }) }))
         continue
       } catch (error) {
+        // A guard concerns one name, so the other files are still added.
+        if (codeOf(error) === 'E_NAME_GUARDED') {
+          refusal ??= error
+          continue
+        }
         if (codeOf(error) === 'E_FORBIDDEN') throw withHint(error, WITHOUT_PIN)
         // Content is published only while its owner waits for the answer.
         if (!isCellAway(error) || options.marksPublic === true) throw error
@@ -116,18 +123,23 @@ async function* pinAll(
   }
   if (away !== undefined && wait !== undefined)
     throw withHint(away, 'this node keeps the content, and pins it when the cell can agree again')
-  for (const pin of agreed) {
-    const { cid, allocations: holders } = pin
+  for (const document of agreed) {
+    const { cid, allocations: holders } = document
+    let { version } = document
     if (wait !== undefined) {
       const look = () => operations.status(cid, { local: false }, signal)
-      for await (const status of untilPinned(look, wait, signal, doneSignal?.(cid))) yield { status }
+      for await (const status of untilPinned(look, wait, signal, doneSignal?.(cid))) {
+        yield { status, ...(version && { version }) }
+        version = undefined
+      }
       continue
     }
     // If this node is a holder, the blocks that it has just synced are its copy.
     const isHere = holders.length === 0 || holders.includes(membership.self.peerId)
     const reason = isHere ? undefined : await waitForCopy(operations, cid, signal).catch(messageOf)
-    yield reason === undefined ? { pin } : { pending: { cid, reason } }
+    yield reason === undefined ? { pin: document } : { pending: { cid, reason } }
   }
+  if (refusal !== undefined) throw refusal as Error
 }
 
 function withHint(error: unknown, hint: string): CodedError {

@@ -1,4 +1,4 @@
-import { basename, resolve } from 'node:path'
+import { basename, dirname, resolve } from 'node:path'
 import {
   type AddPinRow,
   type PinStatusDocument,
@@ -15,6 +15,8 @@ import { examples, type Register, listArgument } from '../../../base/cli/program
 import type { Progress } from '../../../base/cli/progress.ts'
 import { printable } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
+import { keepArgument, tellOfVersions } from '../cli/cli-versions.ts'
+import type { VersionOutcome } from '../schemas.ts'
 import { checkSourceFlags, readSources, sourceFlags, type SourceFlags } from './cli-sources.ts'
 import { warn } from './tree-summary.ts'
 
@@ -26,6 +28,8 @@ interface Flags extends WaitFlags, SourceFlags {
   rmin?: number
   rmax?: number
   for?: number | 'never'
+  keep?: string
+  allowEmpty?: true
 }
 
 /** The flags, and what the node has answered. */
@@ -33,13 +37,16 @@ type Job = Flags & {
   pinName: string | undefined
   shared?: Extract<AddPinRow, { pin: unknown }>['shared']
   hosts?: PinStatusDocument['hosts']
+  versions: [cid: string, outcome: VersionOutcome][]
 }
 
 export const register: Register = (program, io) => {
   const command = spelled(sourceFlags(program.command('add <path...>')), { pinName: '--name', name: '--name' })
-    .description('add files and directories, and pin them; - reads stdin')
+    .description('add files and directories, each as the next version of its name, and pin them; - reads stdin')
     .option('-Q, --quieter', 'print only the last CID')
-    .option('--name <name>', 'name the pin, and a single file or stdin; other cells read a shared pin by this name')
+    .option('--name <name>', 'the name of which it is a version; by default that of the file or directory')
+    .option('--keep <rule>', 'from now on, keep this many versions (5), those of this time (30d), or all', keepArgument)
+    .option('--allow-empty', 'let a directory without files follow a version with files')
     .option('--pin', 'also print each pin; the content is pinned anyway, permanently unless --for is given')
     .option('--no-pin', 'do not pin the content, so that garbage collection may remove it')
     .option('--public', 'let anybody read the content from a gateway of the cell')
@@ -53,6 +60,7 @@ export const register: Register = (program, io) => {
   examples(
     command,
     'kairos add hello.txt',
+    'kairos add -r survey --keep 5',
     'kairos add -r -w photos',
     'echo hello | kairos add -Q - --name hello.txt',
     'kairos add hello.txt --rmin 2 --wait',
@@ -69,14 +77,15 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
   checkFlags(paths, flags)
   const [path = '-', ...others] = paths
   const ownName = flags.with && path !== '-' && others.length === 0 ? basename(resolve(path)).toLowerCase() : undefined
-  const job: Job = { ...flags, pinName: flags.name ?? ownName }
-  const { rows, progress, summarize } = readSources(io, paths, flags, paramsOf(job))
+  const job: Job = { ...flags, pinName: flags.name ?? ownName, versions: [] }
+  const { rows, progress, summarize } = readSources(io, paths, flags, paramsOf(paths, job))
   await showWaiting(io, showRows(io, rows, progress, job), {
     asRow: (status) => ({ status }),
     isSilent: flags.quieter !== undefined,
   })
   progress.clear()
   await summarize()
+  tellOfVersions(io, job.versions, flags.quieter !== undefined)
   if (flags.quieter === undefined) tellOfSharing(io, job)
 }
 
@@ -116,6 +125,8 @@ async function* showRows(
     if ('pin' in row && row.pin.allocations.length === 0 && !io.flags.json)
       io.note('this node keeps the pin by itself, and its cell does not know it')
     if ('pin' in row) job.shared = row.shared
+    if ('pin' in row && row.pin.version) job.versions.push([row.pin.cid, row.pin.version])
+    if ('status' in row && row.version) job.versions.push([row.status.cid, row.version])
     if ('pending' in row)
       warn(
         io,
@@ -135,19 +146,39 @@ function checkFlags(paths: string[], flags: Flags): void {
   const refuse = (message: string): never => {
     throw new CodedError('E_USAGE', message)
   }
-  const isOfPin = [flags.rmin, flags.rmax, flags.for, flags.wait, flags.public, flags.share, flags.with].some(
-    (flag) => flag !== undefined,
-  )
+  const isOfPin = [
+    flags.rmin,
+    flags.rmax,
+    flags.for,
+    flags.wait,
+    flags.public,
+    flags.share,
+    flags.with,
+    flags.keep,
+  ].some((flag) => flag !== undefined)
   if (pin === false && isOfPin)
-    refuse('--rmin, --rmax, --for, --wait, --public, --share and --with need a pin, so leave out --no-pin')
+    refuse('--rmin, --rmax, --for, --keep, --wait, --public, --share and --with need a pin, so leave out --no-pin')
   if (flags.with !== undefined && name === undefined && (paths.length > 1 || paths[0] === '-'))
     refuse('--with needs exactly one path, or stdin and --name')
+  if (flags.keep !== undefined && name === undefined && (paths[0] === '-' || (car ?? flags.wrapWithDirectory)))
+    refuse('stdin, -w and --car make no name, so --keep needs --name')
   if (onlyHash !== undefined && (pin === true || isOfPin || car !== undefined))
     refuse('--only-hash stores nothing, so nothing can be pinned')
 }
 
-function paramsOf(flags: Job) {
+/** Several files are told by their directory. The node remembers it, to notice when a name comes from elsewhere. */
+function sourceOf(paths: string[]): string | undefined {
+  if (paths[0] === '-') return undefined
+  if (paths.length === 1) return resolve(paths[0]!)
+  return `${[...new Set(paths.map((path) => dirname(resolve(path))))].sort().join(' or ').slice(-1024)}/`
+}
+
+function paramsOf(paths: string[], flags: Job) {
   return {
+    source: flags.pin === false ? undefined : sourceOf(paths)?.toWellFormed(),
+    isNameFromPath: (flags.pinName !== undefined && flags.name === undefined) || undefined,
+    keep: flags.keep,
+    allowEmpty: flags.allowEmpty,
     public: flags.public,
     share: flags.share,
     with: flags.with,

@@ -1,6 +1,7 @@
 import { command, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { Scheduler } from '../../../base/host/scheduler.ts'
 import { callerOf, withCaller } from '../../../base/http/call-signals.ts'
@@ -11,18 +12,23 @@ import type { LocalPins } from '../../content/index.ts'
 import { withClaim } from '../claims/claims.ts'
 import { pinRequestOf } from '../documents.ts'
 import { Errands, isCellAway } from '../errands.ts'
-import { askedMetadata } from '../marks/file-name.ts'
+import { askedMetadata, asNoted } from '../marks/file-name.ts'
+import { SET_APART } from '../plain-name.ts'
 import { matcherOf, ownDocumentOf, ownPinOf } from '../own-pin.ts'
 import type { PinFilter } from '../routes.ts'
-import type { PinDocument, PinOptions } from '../schemas.ts'
+import type { Addition, PinDocument, PinOptions } from '../schemas.ts'
 import type { PinOperations } from '../types.ts'
 
 /** A token may have ended by the time that its pin is made, so the pin gets the one right that the token had to have. */
 const TOKEN: Caller = { name: 'a token', right: 'admin', may: (action) => action === 'pin.write' }
 
+/** These keys come after the CIDs, under which 0.9.0 has kept its waiting pins. */
+const IN_ORDER = 'z'
+
 interface DeferredPin {
   cid: string
   options: PinOptions & { addedAt: number }
+  added?: Addition | undefined
   isOwners: boolean
 }
 
@@ -39,11 +45,20 @@ interface DeferredInit {
 export class DeferredPins {
   readonly errands: Errands<DeferredPin>
   readonly #init: DeferredInit
+  readonly #turns = new Semaphore(1)
+  #last: number | undefined
 
   constructor(init: DeferredInit) {
     this.#init = init
-    const run = async ({ cid, options, isOwners }: DeferredPin, signal: AbortSignal): Promise<boolean> => {
-      await init.pins.add(cid, options, withCaller(anySignal([signal]), isOwners ? OWNER : TOKEN))
+    const run = async ({ cid, options, added, isOwners }: DeferredPin, signal: AbortSignal): Promise<boolean> => {
+      const pin = (asked: PinOptions) =>
+        init.pins.add(cid, asked, withCaller(anySignal([signal]), isOwners ? OWNER : TOKEN))
+      const { fileName: _fileName, addedAt: _addedAt, ...plain } = options
+      // Nobody is there to hear of a guard, so the content gets a name of its own, which `doctor` tells.
+      await pin(added === undefined ? options : { ...plain, added }).catch((error: unknown) => {
+        if (codeOf(error) !== 'E_NAME_GUARDED') throw error
+        return pin({ ...plain, added: { ...added, name: SET_APART + added!.name! } })
+      })
       return true
     }
     this.errands = new Errands({ name: 'deferred pins', store: init.store, scheduler: init.scheduler, run })
@@ -52,10 +67,39 @@ export class DeferredPins {
 
   /** The caller holds a lease on the blocks until this has resolved. */
   async keep(cid: string, given: PinOptions, signal: AbortSignal): Promise<void> {
-    const options = { addedAt: this.#init.now(), ...given }
+    const options = { addedAt: this.#init.now(), ...asNoted(given, this.#init.now()) }
     const isOwners = callerOf(signal).may === undefined
-    await this.errands.put(`${cid}/${options.fileName ?? options.name ?? ''}`, { cid, options, isOwners })
+    await this.#turns.run(async () => {
+      // The keys keep the order of the adds, whatever the clock says.
+      if (this.#last === undefined)
+        for await (const [key] of this.errands.entries())
+          if (key.startsWith(IN_ORDER)) this.#last = Number(key.slice(1))
+      this.#last = (this.#last ?? 0) + 1
+      await this.errands.put(`${IN_ORDER}${String(this.#last).padStart(16, '0')}`, {
+        cid,
+        options,
+        added: given.added,
+        isOwners,
+      })
+    })
     this.#init.local.expectListed(cid)
+  }
+
+  /** Returns the content that was last added under a name. */
+  async newest(name: string | undefined): Promise<string | undefined> {
+    if (name === undefined || this.errands.isEmpty) return undefined
+    let found: string | undefined
+    for await (const [, deferred] of this.errands.entries())
+      if (nameOf(deferred) === name.normalize()) found = deferred.cid
+    return found
+  }
+
+  /** A new version must not overtake those of its name that still wait. @throws why the cell is away */
+  async requireNoneOf(name: string | undefined): Promise<void> {
+    if ((await this.newest(name)) === undefined) return
+    await this.errands.runNow()
+    const { error } = this.errands.problem ?? {}
+    if (isCellAway(error) && (await this.newest(name)) !== undefined) throw error as Error
   }
 
   async *roots(): AsyncGenerator<string> {
@@ -71,10 +115,10 @@ export class DeferredPins {
   }
 
   /** @returns undefined if no pin of this CID was deferred */
-  async cancel(cid: string): Promise<PinDocument | undefined> {
+  async cancel(cid: string, name?: string): Promise<PinDocument | undefined> {
     let found: PinDocument | undefined
     for await (const [key, deferred] of this.errands.entries()) {
-      if (deferred.cid !== cid) continue
+      if (deferred.cid !== cid || (name !== undefined && name !== nameOf(deferred))) continue
       await this.errands.drop(key, deferred)
       found = ownDocumentOf(cid, pinOf(deferred), this.#init.self)
     }
@@ -116,6 +160,8 @@ export class DeferredPins {
       : suggest`the node submits the pin again once the cause is removed; ${giveUp} gives up this pin, and any other pin of its content`
   }
 }
+
+const nameOf = ({ options }: DeferredPin): string | undefined => (options.fileName ?? options.name)?.normalize()
 
 function pinOf({ cid, options }: DeferredPin) {
   const request = pinRequestOf({ ...options, ...askedMetadata(options, undefined, options.addedAt) }, options.addedAt)

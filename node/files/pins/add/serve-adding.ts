@@ -1,3 +1,7 @@
+import { suggest } from '../../../../protocols/shared/advice.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { Caller } from '../../../base/http/caller.ts'
+import { ALL_RESOURCES, mayAccess } from '../../../base/http/rights.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { mediaTypeOf } from '../../../base/http/media-type.ts'
 import { CAR_TYPE, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE, type ParamsOf } from '../../../base/http/route.ts'
@@ -11,21 +15,43 @@ import {
   readTar,
   type AddEntry,
 } from '../../content/index.ts'
-import { outsideIpfs } from '../optional.ts'
+import { outsideIpfs, pinNames } from '../optional.ts'
 import type { PinOptions } from '../schemas.ts'
 import type { PinningAddOptions } from '../types.ts'
-import { addOpenly } from './add-openly.ts'
+import { addOpenly, type Add } from './add-openly.ts'
 import { addContent } from './add-route.ts'
 
 /** Reads what `add` has sent, stores it and pins it. */
 export function serveAdding(node: NodeContext): Handler {
   return serve(addContent, (call) => {
-    const store = () => node.operations.content.add(entriesOf(call), addOptionsOf(node, call), call.signal)
-    const add = () => (call.params.bases ? onBases(node.content, call, store) : store())
+    const add: Add = (commit) => {
+      const options = { ...addOptionsOf(node, call), ...(commit && { commit }) }
+      const store = () => node.operations.content.add(entriesOf(call), options, call.signal)
+      return call.params.bases ? onBases(node.content, call, store) : store()
+    }
     const { public: isPublic, share, sharedName, with: keepers } = call.params
     const rows = isPublic || share || sharedName || keepers ? addOpenly(node, call, add) : add()
-    return call.params.pin === undefined ? withoutPins(rows) : rows
+    return advisingOnRoom(node, call.caller, call.params.pin === undefined ? withoutPins(rows) : rows)
   })
+}
+
+/** A store that is full of old versions says so, with the command that drops them. */
+async function* advisingOnRoom<Row>(node: NodeContext, caller: Caller, rows: AsyncIterable<Row>): AsyncIterable<Row> {
+  try {
+    yield* rows
+  } catch (error) {
+    const isFull =
+      error instanceof CodedError &&
+      /^E_(QUOTA|DISK_FULL)$/.test(error.code) &&
+      mayAccess(caller, 'pin.read', ALL_RESOURCES)
+    const advice = isFull ? (await node.load(pinNames)).versions?.adviseOnRoom() : undefined
+    if (advice === undefined) throw error
+    const { code, message, hint } = error as CodedError
+    throw new CodedError(code, message, {
+      hint: hint === undefined ? advice : suggest`${advice}; or ${hint}`,
+      cause: error,
+    })
+  }
 }
 
 /** A program that has not asked about pins finds the root's CID in the last row. */
@@ -62,6 +88,11 @@ function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptio
     share,
     sharedName,
     with: keepers,
+    keep,
+    allowEmpty,
+    makesName = true,
+    source,
+    isNameFromPath,
     ...given
   } = rest
   const layout = kuboLayout({ cidVersion, rawLeaves, chunker, preserveMode, preserveMtime })
@@ -72,9 +103,18 @@ function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptio
     ...((isPublic || share || sharedName || keepers) && { isSelfContained: true as const }),
   }
   // The one file of a request has one of these names if it has none.
-  const notesNames = pin && (isOf(call, TAR_TYPE) || isOf(call, MULTIPART_TYPE) || !['file', 'stdin'].includes(name))
+  const isOfPaths =
+    isOf(call, TAR_TYPE) || isOf(call, MULTIPART_TYPE) || source !== undefined || !['file', 'stdin'].includes(name)
+  const isNameGiven = (pinName ?? sharedName) !== undefined && isNameFromPath !== true
+  const naming = {
+    isOfPaths,
+    isNameGiven,
+    ...(source !== undefined && { source }),
+    ...(keep !== undefined && { keep }),
+    ...(allowEmpty && { allowEmpty }),
+  }
   const added = {
-    ...(notesNames && { notesNames }),
+    ...(makesName && { naming }),
     wrapWithDirectory: wrap,
     ...(layout && { layout }),
     ...(bases && { bases }),
@@ -82,7 +122,7 @@ function addOptionsOf(node: NodeContext, call: Call<AddParams>): PinningAddOptio
   }
   if (!pin) return added
   const options: PinOptions = {
-    ...(pinName !== undefined && { name: pinName }),
+    ...((pinName ?? sharedName) !== undefined && { name: (pinName ?? sharedName)! }),
     ...given,
     ...(isPublic && { publishes: true, marksPublic: true }),
   }

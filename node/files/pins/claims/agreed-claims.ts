@@ -65,20 +65,14 @@ function follow(edit: ClaimEdit, name: string, cid: string, request: PinRequest)
 }
 
 /** The caller has read the state. @returns the claims that remain */
-export async function endClaims(proposer: Proposer, cid: string, which: PinRemoval): Promise<readonly Claim[]> {
-  const { cell } = proposer
-  const known = new ClaimEdit(cell.tree).get(cid)
-  if (isPlain(cell.tree, cid) && known !== undefined && withoutClaims(known, which) === undefined) {
-    await proposer.vet?.([[cid, known, undefined]])
-    await cell.submit({ type: 'pin-unset', cid })
-    return []
-  }
+export function endClaims(proposer: Proposer, cid: string, which: PinRemoval): Promise<readonly Claim[]> {
+  // Only a compare-and-swap spares a version that gets the same content at this moment.
   return editClaims(proposer, (edit) => {
     const pin = edit.get(cid)
     if (pin === undefined) throw notPinned(cid)
     const left = withoutClaims(pin, which)
     if (left !== pin) edit.put(cid, left)
-    return left?.claims ?? []
+    return edit.get(cid)?.claims ?? []
   })
 }
 

@@ -15,6 +15,10 @@ export const OWNER = 'owner'
 export const GLYPH = 'glyph'
 const JOB = 'job'
 const LIGHT = 'light:'
+/** The one claim of all versions with this content (`version-claims.ts`). */
+export const VERSIONS = 'versions'
+/** The claim on content that is about to become a version, which then takes the claim over. */
+export const ADDING = 'adding'
 /** The metadata by which `glyph ls` finds and shows a glyph. */
 const GLYPH_KEYS = ['type', 'version', 'symbol', 'harmony', 'breath']
 /** Every CID of version 1 with the codec dag-cbor begins so in base32. */
@@ -42,18 +46,26 @@ export function byName(name: string): string {
   return `name:${name}`
 }
 
+/** As `ADDING`, but only a version of this set name takes the claim over. */
+export function byAdding(name: string): string {
+  return `${ADDING}:${name}`
+}
+
+export const isOfLightNode = (by: string): boolean => by.startsWith(LIGHT)
+const standsForOwner = (by: string): boolean => isOfLightNode(by) || by.startsWith(ADDING)
+
 export function byLightNode(peerId: string): string {
   return LIGHT + peerId
 }
 
 /**
- * Only a light node's own requests tell its claim from the owner's. Everything else sees one claim of the owner, and a
- * change that is planned on it hands the pin to the owner.
+ * Only a light node's own requests tell its claim from the owner's, and only a new version tells that of `ADDING`.
+ * Everything else sees one claim of the owner, and a change that is planned on it hands the pin to the owner.
  */
 export function withOwnersJoined(claims: readonly Claim[]): Claim[] {
-  if (!claims.some(({ by }) => by.startsWith(LIGHT))) return [...claims]
+  if (!claims.some(({ by }) => standsForOwner(by))) return [...claims]
   const { own = [], other = [] } = Object.groupBy(claims, ({ by }) =>
-    by === OWNER || by.startsWith(LIGHT) ? 'own' : 'other',
+    by === OWNER || standsForOwner(by) ? 'own' : 'other',
   )
   return [...other, { ...strongestTerms(own), by: OWNER }].sort((a, b) => (a.by < b.by ? -1 : 1))
 }
@@ -113,6 +125,12 @@ export function withClaim(before: ClaimedPin | undefined, by: string, request: P
   return withTerms(described(before, request, by), by, terms)
 }
 
+/** The same bytes have one pin, so adding them for a while must not shorten the claim of an earlier `add`. */
+export function withoutShortening({ expires, ...request }: PinRequest, own: Claim | undefined): PinRequest {
+  const isShorter = typeof expires === 'number' && own !== undefined && expires < (own.expires ?? Infinity)
+  return expires === undefined || isShorter ? request : { ...request, expires }
+}
+
 /** @throws {CodedError} E_PIN_EXISTS if the request would make a recursive claim direct */
 export function refuseWeakening(
   cid: string,
@@ -137,7 +155,7 @@ export function withTerms(pin: ClaimedPin, by: string, terms: Terms): ClaimedPin
   return { ...pin, claims: claims.sort((a, b) => (a.by < b.by ? -1 : 1)) }
 }
 
-type Description = Partial<Omit<ClaimedPin, 'claims'>>
+export type Description = Partial<Omit<ClaimedPin, 'claims'>>
 
 /**
  * Sets the fields that all claims share. The metadata that makes a pin a glyph stays while the glyph claims it. A pin

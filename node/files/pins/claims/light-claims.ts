@@ -2,7 +2,9 @@
 import { pinOf, storedClaims, type Claim } from '../../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
-import { claimsOn, type ClaimEdit } from './claim-edit.ts'
+import type { ClaimEdit } from './claim-edit.ts'
+import { claimsOn } from './claims-on.ts'
+import { namesOn } from './version-claims.ts'
 import { editClaims, type Proposer } from './claim-writer.ts'
 import {
   claimOf,
@@ -22,9 +24,11 @@ import {
 /** A caller that may change only the claims that are made under `claimant`. */
 export interface LightCaller extends Caller {
   claimant?: string
+  peerId?: string
 }
 
-export async function addLightClaim(proposer: Proposer, by: string, cid: string, request: PinRequest): Promise<void> {
+/** Makes a claim that stands in for the owner's, and leaves the others of that kind apart. */
+export async function claimAs(proposer: Proposer, by: string, cid: string, request: PinRequest): Promise<void> {
   await editClaims(proposer, (edit) => {
     const pin = asStored(edit, cid)
     if (proposer.keepRecursive) refuseWeakening(cid, pin, request, by)
@@ -46,13 +50,14 @@ export function endLightClaim(proposer: Proposer, by: string, cid: string): Prom
 export async function copyLightClaim(proposer: Proposer, by: string, from: string, to: string): Promise<void> {
   await proposer.cell.read()
   await editClaims(proposer, (edit) => {
-    const [terms, target] = [termsOf(claimOf(requireClaimed(edit, from, by), by)!), asStored(edit, to)]
+    const added = namesOn(edit.tree, from).find(({ claimant }) => claimant === by)
+    const [terms, target] = [added?.terms ?? termsOf(claimOf(requireClaimed(edit, from, by), by)!), asStored(edit, to)]
     const description = isAlone(target, by) ? inherited(edit.source(from)!) : {}
     edit.put(to, withAtLeast(described(target, description, OWNER), by, terms))
   })
 }
 
-function asStored(edit: ClaimEdit, cid: string): ClaimedPin | undefined {
+export function asStored(edit: ClaimEdit, cid: string): ClaimedPin | undefined {
   const pin = pinOf(edit.tree, cid)
   if (pin === undefined) return undefined
   const stored = storedClaims(edit.tree, pin)

@@ -5,7 +5,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../../base/http/rights.ts'
 import { ALSO_KEPT_FOR, EPOCH_PIN_NAME, isEpochPin, KEPT_FOR } from '../marks/marks.ts'
-import { claimantOf, claimOf, GLYPH, OWNER, type ClaimedPin } from './claims.ts'
+import { claimantOf, claimOf, GLYPH, OWNER, VERSIONS, type ClaimedPin } from './claims.ts'
 
 export type ClaimChange = readonly [cid: string, before: ClaimedPin | undefined, after: ClaimedPin | undefined]
 
@@ -97,7 +97,7 @@ export function featureClaims(pin: ClaimedPin | undefined): Map<string, Terms> {
     for (const key of [KEPT_FOR, ALSO_KEPT_FOR])
       if (by === OWNER && key in metadata) found.set(`model:${metadata[key]}`, terms)
     if (kind === 'name' && metadata['type'] === 'model') found.set(`model:${id}`, terms)
-    if (by !== OWNER && kind !== 'name') found.set(by, terms)
+    if (by !== OWNER && by !== VERSIONS && kind !== 'name') found.set(by, terms)
   }
   return found
 }

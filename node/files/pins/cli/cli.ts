@@ -39,13 +39,14 @@ import { registerVerify } from './cli-verify.ts'
 import { showWaiting } from './cli-waiting.ts'
 import { contentPath, isNamed } from '../../../../protocols/shared/content-path.ts'
 import { followName, unfollowName } from '../follow-routes.ts'
-import { contentMeant, versionsOf } from '../meant.ts'
-import { allNamesOf } from '../marks/name-text.ts'
-import { removeName } from '../remove-name.ts'
+import { contentMeant } from '../meant.ts'
+import { narrowTable } from '../../../base/cli/narrow.ts'
+import { resolveName, showNameHistory, type Resolved } from '../name-routes.ts'
+import { droppedText } from './cli-versions.ts'
 import type { GivenParams } from '../../../base/http/route.ts'
 import { askRole, noteOwnView, type OwnView } from '../../../base/cli/own-view.ts'
 import { staleFlag } from '../../../base/cli/stale.ts'
-import { counted, printable, shellWord } from '../../../base/cli/text.ts'
+import { counted, printable, shellWord, someOf } from '../../../base/cli/text.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
 import { peerFlag } from '../../../base/cli/peer-flag.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
@@ -173,7 +174,16 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
     with: flags.with,
     without: flags.without,
   }
-  if (wait === undefined) return told(io, await client.ask(addPin, request), show)
+  if (wait === undefined) {
+    const pin = await client.ask(addPin, request)
+    if (typeof options.expiresInSeconds === 'number' && pin.expires === null && pin.added !== undefined)
+      io.note(
+        printable(
+          `it does not expire while it is a version of ${someOf(Object.keys(pin.added))}; \`kairos name rm\` drops a version`,
+        ),
+      )
+    return told(io, pin, show)
+  }
   return showWaiting(io, client.rows(addPin, { ...request, wait }))
 }
 
@@ -186,8 +196,13 @@ async function followed(client: Client, path: string, pin: PinOptions, marks: Ma
 function registerRm(pin: Command, io: Io): void {
   const command = pin
     .command('rm <cid...>')
-    .description('remove your claim on a pin (CID or name); the next `repo gc` deletes content that has no other claim')
-    .option('--all-claims', 'also remove the claims of names and of features, which needs their rights')
+    .description(
+      'remove your claim on a pin (CID or name), and the versions of added names that have it; the next `repo gc` deletes content that has no other claim',
+    )
+    .option(
+      '--all-claims',
+      'also remove the claims of features and the earlier versions of set names, which needs their rights',
+    )
     .action((texts: string[], { allClaims }: { allClaims?: true }) =>
       each(io, texts, (text, show) => remove(io, text, allClaims, show)),
     )
@@ -196,26 +211,25 @@ function registerRm(pin: Command, io: Io): void {
 
 async function remove(io: Io, text: string, allClaims: true | undefined, show: Show): Promise<void> {
   const client = createClient(io)
-  const path = await contentMeant(client, text)
-  const renamed = allClaims ? undefined : await removeName(client, text, path)
-  if (renamed !== undefined) {
-    const done = `removed the name ${text}; the same content stays pinned as ${allNamesOf(renamed).join(', ')}`
-    await show(renamed, () => (io.flags.quiet === undefined ? printable(done) : renamed.cid))
-    return showEarlier(io, client, text, renamed.cid)
-  }
+  // The node must see an added name, because the other names of the same content stay.
+  const found =
+    contentPath(text) === undefined && !isNamed(text)
+      ? await client.ask(resolveName, { path: text || ' ', mayBeOld: true })
+      : undefined
+  const path = found?.kind === 'set' ? `@${text}` : (contentPath(text) ?? text)
   const follow = isNamed(path) ? await unfollowed(client, path) : undefined
   const isDone = follow !== undefined && !(follow.isPinned && allClaims)
   const document = isDone ? follow : await client.ask(removePin, { path: follow?.held ?? path, allClaims })
   const cid = 'cid' in document ? document.cid : document.held
   const stays = 'isPinned' in document && document.isPinned
   const said = isDone && stays ? `${follow.name} is followed no more; ` : ''
-  const { remaining = [] } = document
+  const [{ remaining = [] }, versions] = [document, ('versions' in document && document.versions) || []]
   await show(document, () => {
     if (io.flags.quiet !== undefined) return cid
-    return stays || remaining.length > 0 ? `${said}${remainingText(cid, remaining)}` : `unpinned ${cid}`
+    const outcome = stays || remaining.length > 0 ? `${said}${remainingText(cid, remaining)}` : `unpinned ${cid}`
+    return [outcome, ...droppedText(versions)].join('\n')
   })
-  await showEarlier(io, client, text, cid)
-  if (remaining.length > 0 && io.flags.json === undefined)
+  if (remaining.some(({ kind }) => kind !== 'owner' && kind !== 'name') && io.flags.json === undefined)
     advise(io, `\`kairos pin rm ${cid} --all-claims\` ends these claims, too`)
 }
 
@@ -283,7 +297,7 @@ async function shown(io: Io, pin: PinDocument, show: Show): Promise<void> {
 
 const LARGEST_PAGE = 1000
 const USUAL_PAGE = 100
-const PAGING = ['limit', 'after', 'order', 'stale']
+const PAGING = ['features', 'limit', 'after', 'order', 'stale']
 
 interface LookFlags {
   name?: string
@@ -297,13 +311,14 @@ interface LookFlags {
   limit?: number
   after?: string
   all?: true
+  features?: true
   filter?: PinStatus[]
   local?: true
 }
 
 function lookFlags(command: Command, io: Io): Command {
   return staleFlag(longFlag(command, io), io)
-    .option('--name <start>', 'only pins whose name has this prefix')
+    .option('--name <start>', 'only pins whose label, or one of whose names, has this prefix')
     .addOption(metadataOption('only pins with this metadata; repeatable'))
     .addOption(new Option('--mode <mode>', 'only pins of this mode').choices(['recursive', 'direct']))
     .addOption(new Option('--type <mode>', 'same as --mode, as in Kubo').choices(['recursive', 'direct', 'all']))
@@ -318,6 +333,7 @@ function lookFlags(command: Command, io: Io): Command {
     .option('--limit <n>', 'how many to list, up to 1000; 100 by default', countArgument(1))
     .option('--after <cursor>', 'continue from the cursor that the previous page printed')
     .option('--all', 'list all pages')
+    .option('--features', 'also list the pins of folders, jobs, glyphs, models and other features')
 }
 
 function registerLs(pin: Command, io: Io): void {
@@ -330,7 +346,7 @@ function registerLs(pin: Command, io: Io): void {
     if (text !== undefined) {
       const document = await client.ask(getPin, { path: await contentMeant(client, text) })
       await io.document(document, (width) => textOf(io, [document], () => pinText(document, width)))
-      return showEarlier(io, client, text, document.cid)
+      return tellOfHistory(io, client, text)
     }
     const role = await askRole(client)
     noteOwnView(io, role, OWN_PINS)
@@ -353,12 +369,19 @@ function registerLs(pin: Command, io: Io): void {
   )
 }
 
-/** Lists the other versions of a file, if the text is the name of one. */
-async function showEarlier(io: Io, client: Client, text: string, cid: string): Promise<void> {
-  if (io.flags.json || io.flags.quiet || contentPath(text) !== undefined || isNamed(text)) return
-  const others = (await versionsOf(client, text)).filter((pin) => pin.cid !== cid)
-  if (others.length > 0)
-    await io.write(`\nEarlier versions, which stay pinned:\n${pinsText(others, true, widthOf(io))}`)
+/** Lists the other versions, if the text is a name that has some. */
+async function tellOfHistory(io: Io, client: Client, text: string): Promise<void> {
+  if (io.flags.json || io.flags.quiet || contentPath(text) !== undefined) return
+  const { name, number = 1, kind } = await client.ask(resolveName, { path: text }).catch(() => ({}) as Resolved)
+  if (name === undefined || kind === 'foreign' || number === 1) return
+  const { versions, next } = await client.ask(showNameHistory, { name })
+  const others = versions.filter((version) => version.number !== number)
+  const rows = others.map((version) => [String(version.number), version.time, version.cid])
+  if (rows.length > 0)
+    await io.write(
+      `\nOther versions, which stay pinned:\n${narrowTable(['VERSION', 'TIME', 'CID'], rows, widthOf(io), { ids: ['CID'] })}`,
+    )
+  if (next !== null) noteCut(io, `\`kairos name history ${shellWord(name)} --all\` lists them all`)
 }
 
 /** `pin add --local` makes pins that the cell does not list. */
@@ -471,7 +494,16 @@ function queryOf({
   const { long: _long, peer: _peer, ...flags } = given as typeof given & { long?: true; peer?: string }
   const mode = flags.mode ?? (type === 'all' ? undefined : type)
   const isoOf = (ms: number | undefined) => (ms === undefined ? undefined : new Date(ms).toISOString())
-  return { ...flags, mode, statuses: filter, createdAfter: isoOf(createdAfter), createdBefore: isoOf(createdBefore) }
+  // Whoever filters by a label, by metadata or by a fault has asked for every pin that matches.
+  const features = (flags.features ?? flags.name ?? flags.metadata ?? filter) === undefined ? false : undefined
+  return {
+    ...flags,
+    features,
+    mode,
+    statuses: filter,
+    createdAfter: isoOf(createdAfter),
+    createdBefore: isoOf(createdBefore),
+  }
 }
 
 function registerRecover(pin: Command, io: Io): void {

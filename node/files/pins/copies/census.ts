@@ -13,7 +13,7 @@ import type { PinCopy } from '../schemas.ts'
 import type { Observer } from '../status.ts'
 import { countCopies, holdsAll, type HeldCounts } from './count.ts'
 import { isAlsoInOtherCell } from './hosted.ts'
-import { fileNameIn } from '../marks/file-name.ts'
+import { namesOfPin } from '../documents.ts'
 
 const MAX_PINS = 20_000
 const PAGE = 500
@@ -159,5 +159,5 @@ function tally(
   )
   const isOnlyHere = having.length === 0 ? leaving.has(cid) : having.every(({ peerId }) => peerId === mesh.self)
   if (isOnlyHere && metadata['kind'] !== 'epochs' && !isMemoryPin(pin) && !isAlsoInOtherCell(cell.tree, pin))
-    census.onlyHere.push(name || fileNameIn(metadata).fileName || cid)
+    census.onlyHere.push(name || namesOfPin(cell.tree, pin).fileName || cid)
 }

@@ -5,7 +5,7 @@ import { callerOf } from '../../../base/http/call-signals.ts'
 import { withoutClaims } from '../claims/claims.ts'
 import { requireOwnersRights } from '../claims/owners.ts'
 import { claimedPinOf } from '../documents.ts'
-import type { PinDocument, PinStatusDocument, PinUpdate } from '../schemas.ts'
+import type { PinDocument, PinRemoval, PinStatusDocument, PinUpdate } from '../schemas.ts'
 import type { PinOperations } from '../types.ts'
 import { isHeldEnough } from './release.ts'
 
@@ -47,7 +47,7 @@ export async function waitForCopy(
  */
 export async function releaseFor(
   pins: PinOperations,
-  { from, to, claim }: { from: string; to: string } & Pick<PinUpdate, 'claim'>,
+  { from, to, ...which }: { from: string; to: string } & PinRemoval,
   signal: AbortSignal,
 ): Promise<void> {
   const reason = await waitForCopy(pins, to, signal, isHeldEnough)
@@ -55,7 +55,7 @@ export async function releaseFor(
     throw new CodedError('E_TIMEOUT', `${from} stays pinned, because the new version is not held: ${reason}`, {
       hint: `the new version is pinned too; when \`kairos pin status ${to}\` shows its copies, run the command again`,
     })
-  await pins.remove(from, signal, claim && { claim })
+  await pins.remove(from, signal, which)
 }
 
 /** Pins `to` as `from` is pinned. Unless `keep` is set, it then waits for the new copies and unpins `from`. */
@@ -70,6 +70,7 @@ export async function movePin(
   if (!keep) requireOwnersRights(callerOf(signal), [[old.cid, claimed, withoutClaims(claimed, which)]])
   const pin = await pins.update(old.cid, to, { ...which, keep: true }, signal)
   await onPinned?.(old.cid, pin.cid)
-  if (!keep && pin.cid !== old.cid) await releaseFor(pins, { from: old.cid, to: pin.cid, ...which }, signal)
+  if (!keep && pin.cid !== old.cid)
+    await releaseFor(pins, { from: old.cid, to: pin.cid, ...which, dropsVersions: true }, signal)
   return pin
 }

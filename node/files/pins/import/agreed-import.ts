@@ -2,6 +2,7 @@ import { MAX_PINS_AT_ONCE } from '../../../../consensus/cell-state/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { followedSchema, follows, MAX_FOLLOWS } from '../follow-commands.ts'
 import type { ClaimEdit } from '../claims/claim-edit.ts'
+import { ADDING } from '../claims/claims.ts'
 import { editClaims, type Proposer } from '../claims/claim-writer.ts'
 import { pinCidOfText } from '../documents.ts'
 import { ImportTotals, refusedRow, withImportedLine, type ImportedLine, type ImportNote } from './imported-pin.ts'
@@ -86,7 +87,7 @@ function planLine(edit: ClaimEdit, line: ImportedLine, rewrite: PinRewrite, now:
     const { held, next } = edit.follow(name)!
     return held === cid || next === cid
   }
-  const { pin, note } = withImportedLine(before, line, { now, rewrite, follow })
+  const { pin, note } = withImportedLine(before, line, { now, rewrite, follow, standIn: ADDING })
   if (pin !== before) edit.put(cid, pin)
   return note
 }

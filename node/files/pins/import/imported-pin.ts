@@ -7,6 +7,7 @@ import {
   described,
   impliedClaim,
   OWNER,
+  VERSIONS,
   termsOf,
   withTerms,
   type ClaimedPin,
@@ -29,6 +30,8 @@ interface ImportContext {
   rewrite?: PinRewrite
   /** Tells whether this name may claim the pin. If it may not, the owner gets its claim. */
   follow(name: string): boolean
+  /** Who gets the claim of versions that are not there yet. */
+  standIn?: string
 }
 
 /**
@@ -41,7 +44,7 @@ interface ImportContext {
 export function withImportedLine(
   before: ClaimedPin | undefined,
   { line, cid, row }: ImportedLine,
-  { now, rewrite = {}, follow }: ImportContext,
+  { now, rewrite = {}, follow, standIn = OWNER }: ImportContext,
 ): { pin: ClaimedPin | undefined; note: ImportNote | undefined } {
   const all = claimsIn(cid, row, rewrite)
   const live = all.filter(({ expires = Infinity }) => expires > now)
@@ -60,6 +63,8 @@ export function withImportedLine(
   let pin = described(before, given, OWNER)
   const claimants = Map.groupBy(live, ({ by }) => {
     const { kind, id } = claimantOf(by)
+    // The names of an export come after its pins, and then take this claim over.
+    if (by === VERSIONS) return claimOf(before, by) === undefined ? standIn : by
     return kind === 'name' && !follow(id!) ? OWNER : by
   })
   for (const [by, claims] of claimants) pin = withTerms(pin, by, extended(claimOf(before, by), strongestTerms(claims)))

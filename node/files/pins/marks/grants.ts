@@ -1,10 +1,19 @@
 // Who outside the cell may read a pin. Each claim has its own audience (docs/features/sharing.md).
 import { CID } from 'multiformats/cid'
-import { isMemoryPin, pinOf, type AgreedPin, type Claim, type Tree } from '../../../../consensus/cell-state/index.ts'
+import {
+  isMemoryPin,
+  pinOf,
+  unconfirmed,
+  type AgreedPin,
+  type Claim,
+  type Tree,
+} from '../../../../consensus/cell-state/index.ts'
 import { joinAudiences, MESH, PRIVATE, type Audience } from '../../../base/host/audience.ts'
 import { audienceOfAll, shareOf, shares, type Share } from '../../../mesh/shares/index.ts'
-import { claimsOn } from '../claims/claim-edit.ts'
-import { claimantOf, DAG_CBOR, OWNER } from '../claims/claims.ts'
+import { claimsOn } from '../claims/claims-on.ts'
+import { namesOn } from '../claims/version-claims.ts'
+import { newestOfSet, readersOfVersion } from './name-readers.ts'
+import { claimantOf, DAG_CBOR, OWNER, VERSIONS } from '../claims/claims.ts'
 import { isHeldBack, wantedCopies } from '../copies/hosted.ts'
 import { follows } from '../follow-commands.ts'
 import { isEpochPin } from './marks.ts'
@@ -13,7 +22,7 @@ import { publicRootOf } from './public-marks.ts'
 /** The codecs raw, dag-pb and dag-cbor. */
 const CODECS = [0x55, 0x70, 0x71]
 const CID_IN_KEY = /\/(ba[a-z2-7]{20,})(?:\/|$)/
-const NAME_IN_KEY = /\/(?:shares\/name\/|pin-public\/@)(.+)$/
+const NAME_IN_KEY = /^feature\/(?:names\/|shares\/name\/|pin-public\/@)(.+)$/
 
 export interface Grant {
   reason: 'pin' | 'name' | 'all' | 'public' | 'copy' | 'hosted' | 'glyph' | 'snapshot' | 'release' | 'epochs'
@@ -53,8 +62,17 @@ function grantsOfClaim(tree: Tree, pin: AgreedPin, { by, mode }: Claim, nowMs: n
     isDirect: mode === 'direct',
   })
   if (kind === 'glyph' || kind === 'update') return [grant(kind === 'update' ? 'release' : kind, MESH)]
-  if (kind === 'name')
-    return [grant('name', shareOf(tree, 'name', id)?.audience ?? PRIVATE), grant('all', audienceOfAll(tree))]
+  if (kind === 'name') return [grant('name', readersOfVersion(tree, id, pin.cid)), grant('all', audienceOfAll(tree))]
+  if (by === VERSIONS) {
+    const ofNames = namesOn(tree, pin.cid, 'set').map(({ name, number, terms }): Grant => {
+      return {
+        reason: 'name',
+        audience: readersOfVersion(tree, name, pin.cid, number),
+        isDirect: terms.mode === 'direct',
+      }
+    })
+    return [...ofNames, grant('all', audienceOfAll(tree))]
+  }
   if (kind === 'folder') return []
   if (kind === 'host') {
     const [tenant, folder] = id.split('/') as [string, string?]
@@ -87,10 +105,14 @@ export function isPrivateRoot(tree: Tree, { multihash }: CID): boolean {
 
 /** Returns the roots whose grants may have changed with these keys of the agreed state, or undefined if any may have. */
 export function rootsChangedBy(tree: Tree, keys: readonly string[]): string[] | undefined {
-  if (keys.some((key) => key.startsWith(shares.keyOf('all/')))) return undefined
+  // A share that is confirmed after a restore opens the earlier versions of its name again.
+  if (keys.some((key) => key.startsWith(shares.keyOf('all/')) || key.startsWith(unconfirmed.keyOf('name/'))))
+    return undefined
   return keys.flatMap((key) => {
     const name = NAME_IN_KEY.exec(key)?.[1]
     const follow = name === undefined ? undefined : follows.get(tree, name)
-    return [follow?.held, follow?.next, CID_IN_KEY.exec(key)?.[1]].filter((cid) => typeof cid === 'string')
+    return [follow?.held, follow?.next, name && newestOfSet(tree, name), CID_IN_KEY.exec(key)?.[1]].filter(
+      (cid) => typeof cid === 'string',
+    )
   })
 }

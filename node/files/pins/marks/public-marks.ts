@@ -10,7 +10,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { PRIVATE } from '../../../base/host/audience.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { confirmOpenings, setShare } from '../../../mesh/shares/index.ts'
-import { claimsOn } from '../claims/claim-edit.ts'
+import { claimsOn } from '../claims/claims-on.ts'
 import { OWNER } from '../claims/claims.ts'
 import { follows } from '../follow-commands.ts'
 import {

@@ -18,14 +18,14 @@ import { findCommonState, type CommonState } from '../../../../consensus/cell-st
 import { KEY } from '../../../../consensus/cell-state/records.ts'
 import { bytesOfKey, KeyView, type KeyRecord } from '../../../../consensus/kv/index.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
-import { agreedNames } from '../../../files/names/index.ts'
-import { claimsOn, exportRowOf, pinExportRow } from '../../../files/pins/index.ts'
+import { isSetName, namesIn, versionsOf } from '../../../files/names/index.ts'
+import { agreedNames, claimsOn, exportRowOf, pinExportRow, type NameValue } from '../../../files/pins/index.ts'
 import { listLostRevocations } from '../../../state/tokens/index.ts'
 import { compareSettings } from './settings.ts'
 
 const ALL_KEYS = { from: '', to: undefined }
 /** Other claims belong to records of features, which are not brought over. */
-const OF_PEOPLE = /^(owner|glyph|name:|token:)/
+const OF_PEOPLE = /^(owner|glyph|versions|name:|token:)/
 const NAMES = featureMapKeys('names')
 const base64 = z.string().nullable()
 /** Both histories had the entry when they parted, and the kept one has removed it since. */
@@ -41,6 +41,7 @@ export const exportRow = z.discriminatedUnion('type', [
     name: z.string(),
     cid: z.string(),
     was: z.string().nullable(),
+    isAdded: z.literal(true).optional(),
     isConflict: z.boolean(),
     isRemoved,
   }),
@@ -110,16 +111,31 @@ function* comparePins(yielded: Tree, kept: Tree, common: CommonState): Rows {
 
 function* compareNames(yielded: Tree, kept: Tree, common: CommonState): Rows {
   for (const [name, versions] of agreedNames.entries(yielded)) {
-    const [own, theirs] = [versions[0]!, agreedNames.get(kept, name) ?? []]
+    const [own, theirs] = [versions[0]!, valuesOf(kept, name)]
     const [was = null] = theirs[0] ?? []
     const key = NAMES + name
     const isKnown =
       was === own[0] || common.has(key, get(yielded, key)) || theirs.some((one) => isDeepStrictEqual(one, own))
-    const isConflict = was !== null && !versions.some((one) => isDeepStrictEqual(one, theirs[0]))
+    const isConflict = was !== null && !valuesOf(yielded, name).some((one) => isDeepStrictEqual(one, theirs[0]))
     yield isKnown
       ? undefined
       : { type: 'name', name, cid: own[0], was, isConflict, ...markRemoved(was === null && common.has(key)) }
   }
+  for (const { name, revision } of namesIn(yielded)) {
+    const [own] = revision <= common.index || isSetName(yielded, name) ? [] : valuesOf(yielded, name)
+    const theirs = own === undefined ? [] : valuesOf(kept, name)
+    const [was = null] = theirs[0] ?? []
+    const isKnown = own === undefined || was === own[0] || theirs.some((one) => isDeepStrictEqual(one, own))
+    const isConflict =
+      !isKnown && was !== null && !valuesOf(yielded, name).some((one) => isDeepStrictEqual(one, theirs[0]))
+    yield isKnown ? undefined : { type: 'name', name, cid: own[0], was, isAdded: true, isConflict }
+  }
+}
+
+/** Returns all that a name has stood for, the newest first. */
+function valuesOf(tree: Tree, name: string): NameValue[] {
+  const numbered = Array.from(versionsOf(tree, name), ({ cid, by, time }): NameValue => [cid, by, time])
+  return [...(isSetName(tree, name) ? agreedNames.get(tree, name)! : []), ...numbered]
 }
 
 function* listRemovals(yielded: Tree, kept: Tree, common: CommonState): Rows {

@@ -1,9 +1,10 @@
-import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { pinOf, requestOf } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { counted } from '../../../base/cli/text.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { OWNER } from '../../../base/http/caller.ts'
-import { agreedNames, nameSet } from '../../../files/names/index.ts'
+import { isSetName, nameSet, newestOf } from '../../../files/names/index.ts'
+import { agreedNames } from '../../../files/pins/index.ts'
 import { kv } from '../../../state/kv/index.ts'
 import { tokenRevoke } from '../../../state/tokens/index.ts'
 import type { ExportRow } from './differences.ts'
@@ -26,17 +27,18 @@ export async function importRows(node: NodeContext, read: () => AsyncIterable<Ex
     if (row.type === 'revocation') await revokeStranger(node, row)
     if (row.type === 'token') await revokeToken(node, row)
   }
+  // The versions of names take over the claims of these pins.
+  const notes = await importPins(node, read, signal)
   const passed = { count: 0, first: '' }
   const batch: Row<'name' | 'key'>[] = []
   const send = async (row: Row<'name' | 'key'>): Promise<void> => {
     signal.throwIfAborted()
-    if (await (row.type === 'name' ? setName(node, row) : setKey(node, row))) return
+    if (await (row.type === 'name' ? setName(node, row, signal) : setKey(node, row))) return
     if (passed.count++ === 0) passed.first = labelRow(row)
   }
   for await (const row of read())
     if ('was' in row && batch.push(row) === AT_ONCE) await Promise.all(batch.splice(0).map(send))
   await Promise.all(batch.map(send))
-  const notes = await importPins(node, read, signal)
   if (passed.count === 0) return notes
   return [
     ...notes,
@@ -60,7 +62,26 @@ export async function revokeToken({ cellState }: NodeContext, { revoked }: Row<'
   }
 }
 
-async function setName({ cellState, membership }: NodeContext, { name, cid, was }: Row<'name'>): Promise<boolean> {
+async function setName(
+  node: NodeContext,
+  { name, cid, was, isAdded }: Row<'name'>,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { cellState, membership, operations } = node
+  if (isAdded) {
+    const now = newestOf(cellState!.tree, name)?.cid ?? null
+    if (now !== was || isSetName(cellState!.tree, name)) return now === cid
+    const { asked, expires } = pinOf(cellState!.tree, cid) ?? {}
+    const terms = {
+      replicationMin: asked?.min,
+      replicationMax: asked?.max,
+      expiresInSeconds: expires && Math.max(1, (expires - node.clock.latest()) / 1000),
+    }
+    // The pin of a version that has expired was not imported.
+    if (asked !== undefined)
+      await operations.pins.add(cid, { ...JSON.parse(JSON.stringify(terms)), added: { name } }, signal)
+    return true
+  }
   try {
     await cellState!.submit(requestOf(nameSet, { name, cid, was, by: membership.self.peerId }))
   } catch (error) {

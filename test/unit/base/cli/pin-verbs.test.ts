@@ -148,7 +148,7 @@ describe('verbs of pins', () => {
       expect(stdout.split('\n')).to.have.length(3)
       expect(stderr).to.equal('there may be more: --after two, or --all\n')
       expect(ofPins(calls)).to.deep.equal([
-        'pins.list {"name":"p","metadata":{"k":"v"},"mode":"direct","allocatedTo":"a"} {"limit":1,"order":"name"}',
+        'pins.list {"name":"p","metadata":{"k":"v"},"mode":"direct","allocatedTo":"a","withNames":true} {"limit":1,"order":"name"}',
       ])
       expect((await run('pin ls --after two')).stderr).to.equal('')
       expect((await run('pin ls --limit 1 -q')).stderr).to.equal('there are more: --after two, or --all\n')
@@ -167,8 +167,8 @@ describe('verbs of pins', () => {
         'second',
       ])
       expect(ofPins(calls).slice(0, 2)).to.deep.equal([
-        'pins.list {} {"limit":1000}',
-        'pins.list {} {"limit":1000,"after":"two"}',
+        'pins.list {"features":false} {"limit":1000}',
+        'pins.list {"features":false} {"limit":1000,"after":"two"}',
       ])
       expect((await run('pin status --all', quiet)).stdout).to.equal(`${FAKE_CID}\n${FAKE_CID}\n`)
     })
@@ -182,7 +182,7 @@ describe('verbs of pins', () => {
       expect(ofPins(calls)).to.deep.equal([
         `pins.get "${FAKE_CID}"`,
         `pins.status "${FAKE_CID}" {"local":true}`,
-        'pins.list {"local":true} {"limit":1}',
+        'pins.list {"features":false,"local":true} {"limit":1}',
         'pins.statuses {"statuses":["pinning","pin_error"]} {"limit":1,"local":true}',
       ])
       expect(exitCodeOf((await run('pin status --filter bogus')).code!)).to.equal(3)

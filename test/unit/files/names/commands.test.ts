@@ -1,5 +1,10 @@
 import { expect } from 'chai'
-import { MAX_BYTES, MAX_VERSIONS, agreedNames, type Version } from '../../../../node/files/names/commands.ts'
+import {
+  MAX_NAMES_BYTES as MAX_BYTES,
+  MAX_LISTED as MAX_VERSIONS,
+  agreedNames,
+  type NameValue as Version,
+} from '../../../../node/files/pins/marks/name-readers.ts'
 import { NameState } from '../../../helpers/content/fake-names.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 

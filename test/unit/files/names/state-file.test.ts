@@ -27,6 +27,7 @@ async function taken(file: Buffer, pieceBytes: number) {
   const names = new NameImport({ ask } as unknown as Client)
   const left: Uint8Array[] = []
   for await (const chunk of names.take(pieces())) left.push(chunk)
+  await names.send()
   return { left: Buffer.concat(left).toString(), sent, names }
 }
 

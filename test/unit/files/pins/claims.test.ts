@@ -5,7 +5,6 @@ import { entries, pinOf, pins } from '../../../../consensus/cell-state/index.ts'
 import { createLocalPins } from '../../../../node/files/content/pins/index.ts'
 import { follows } from '../../../../node/files/pins/follow-commands.ts'
 import { Follower } from '../../../../node/files/names/follower.ts'
-import { OwnNames } from '../../../../node/files/names/own-names.ts'
 import { expireClaims } from '../../../../node/files/pins/claims/agreed-claims.ts'
 import { checkPins } from '../../../../node/files/pins/checks.ts'
 import { readPinLines } from '../../../../node/files/pins/import/import-lines.ts'
@@ -249,19 +248,6 @@ describe('a followed name', () => {
     expect(cell.pinned).to.deep.equal([V1])
   })
 
-  it('keeps the newer version when an old export moves it back, and the import says so', async () => {
-    const names = new OwnNames(cell, SELF, String, () => false)
-    await names.set('model', V1)
-    const old = await collect(names.export())
-    await names.set('model', V2)
-    await cell.moveName(V2)
-    const { replaced } = await names.import(old)
-    expect(replaced[0].message).to.include(`it stood for ${V2}`).and.include('stays pinned')
-    await cell.moveName(V1)
-    expect(cell.pinned).to.deep.equal([V1, V2])
-    expect(await names.import(old)).to.deep.equal({ imported: 1, refused: [] })
-  })
-
   it('gives no expiry of its own to a permanent pin', async () => {
     await cell.pins.add(V1, {}, NEVER)
     await cell.follow(V1, HOUR)
@@ -360,7 +346,7 @@ describe('claims in a cell', () => {
     await cell.pins.remove(G1, NEVER, { claim: 'glyph' })
     await imported(cell.pins, { cid: V3 })
     await imported(cell.pins, { cid: V2, name: 'for good' }, { cid: V3 })
-    expect(cell.agreed).to.deep.equal(['pin-set', 'pin-set', 'pin-replace', 'pin-unset', 'pin-set', 'pin-set'])
+    expect(cell.agreed).to.deep.equal(['pin-set', 'pin-set', 'pin-replace', 'pin-claims-set', 'pin-set', 'pin-set'])
   })
 })
 

@@ -63,11 +63,14 @@ describe('adding and pinning in one step', () => {
       },
     }
     const held = statusDocument({ pinned: 2 })
-    const pins = { operations: { ...fakePins(calls), status: async () => held }, placement: () => ['self'] }
+    const pins = {
+      operations: { ...fakePins(calls), status: async () => held },
+      placement: () => ['self'],
+      deferred: { requireNoneOf() {} },
+    }
     const parts = {
       content: plain,
       pins,
-      clock: { now: () => 7 },
       membership: { self: { peerId: 'self' } },
       log: { forComponent: () => undefined },
     }
@@ -80,13 +83,13 @@ describe('adding and pinning in one step', () => {
 
   const added = (name: string, options: object) =>
     `pins.add "bafk${name}" ${JSON.stringify({ mode: 'recursive', expiresInSeconds: 'never', ...options })}`
-  const PLACED = { allocations: ['self'] }
+  const PLACED = { added: {}, allocations: ['self'] }
 
   it('pins the root, after its row', async () => {
     const tree = ['docs/a', 'docs/b', 'docs']
     expect(await add({ pin: { name: 'n' } }, tree)).to.deep.equal({
       keys: ['path', 'path', 'path', 'pin'],
-      calls: [added('docs', { name: 'n', addedAt: 7, ...PLACED }), 'release'],
+      calls: [added('docs', { name: 'n', ...PLACED }), 'release'],
     })
     const wrapped = await add({ pin: {}, wrapWithDirectory: true }, ['a', 'b', ''])
     expect(wrapped.calls).to.deep.equal([added('', PLACED), 'release'])

@@ -41,7 +41,7 @@ function openCell() {
   }
   const reopen = () => new Removals({ store, cell, now: () => clock.ms })
   async function resolve(path, signal) {
-    demandNameIn(callerOf(signal), 'home', path)
+    demandNameIn(callerOf(signal), { membership: { self: { cell: 'home' } } }, path)
     return CID.parse(path === '@tiny' ? PIN : path)
   }
   const [mesh, content] = [{ self: SELF, nameOf: String }, { resolve }]

@@ -22,6 +22,7 @@ function claimText({ kind, id = '', expires }: PinClaim): string {
   const who = {
     owner: t('another node’s pin'),
     name: t('the name {0}', id.startsWith('ipns/') ? `/${id}` : `@${id}`),
+    versions: t('another node’s pin'),
     glyph: t('a glyph'),
     token: t('the token of {0}', id),
     job: t('a job'),

@@ -1,0 +1,47 @@
+import type { AddEntry, AddRow } from '../../content/index.ts'
+import type { Addition } from '../schemas.ts'
+import type { PinningAddOptions } from '../types.ts'
+
+/** Follows one `add`, and tells which roots it has made, and of which names they are to be versions. */
+export class Roots {
+  readonly #options: PinningAddOptions
+  readonly #sizes = new Map<string, { bytes: number; files: number }>()
+  readonly #rows = new Map<string, AddRow>()
+
+  constructor(options: PinningAddOptions) {
+    this.#options = options
+  }
+
+  async *count(entries: AsyncIterable<AddEntry>): AsyncGenerator<AddEntry> {
+    for await (const entry of entries) {
+      if ((entry.content ?? entry.link) !== undefined) this.#sizeOf(entry.path).files++
+      yield entry
+    }
+  }
+
+  /** A directory comes after what is in it, and the one that wraps all has no name. */
+  note(row: AddRow): void {
+    this.#sizeOf(row.path).bytes += row.size
+    const isRoot = this.#options.wrapWithDirectory ? row.path === '' : !row.path.includes('/')
+    if (isRoot) this.#rows.set(`${row.cid}/${row.path}`, row)
+  }
+
+  list(): [cid: string, added: Addition][] {
+    const { naming, pin, car } = this.#options
+    const { isOfPaths, source, ...how } = naming ?? {}
+    const all = Array.from(this.#rows.values(), ({ cid, path }): [string, Addition] => {
+      const given = this.#rows.size === 1 ? pin?.name : undefined
+      const name = naming && (pin?.name === undefined ? isOfPaths && !car && path : given)
+      if (!name) return [cid, {}]
+      const from = source === undefined ? {} : { source: source.endsWith('/') ? source + path : source }
+      return [cid, { ...how, ...from, ...(!car && this.#sizeOf(path)), name }]
+    })
+    return [...new Map(all.map((root) => [`${root[0]}/${root[1].name}`, root])).values()]
+  }
+
+  #sizeOf(path: string): { bytes: number; files: number } {
+    const root = this.#options.wrapWithDirectory ? '' : path.split('/', 1)[0]!
+    if (!this.#sizes.has(root)) this.#sizes.set(root, { bytes: 0, files: 0 })
+    return this.#sizes.get(root)!
+  }
+}
