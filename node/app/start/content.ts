@@ -48,7 +48,7 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       provide: (root) => cell && isForMesh(cell.state.tree, `${root.toV1()}`) && network.provide(root),
       search: { circleOf: (peer) => circleOf(membership, `${peer}`), dialHolders: (all) => dialHolders(services, all) },
       describeAbsence: (root) => describeAbsence(services, root),
-      resolveName: (path, signal) => runtime.features.use(names).resolvePath(path, signal),
+      resolveName: (path, signal, at) => runtime.features.use(names).resolvePath(path, signal, at),
       members: {
         mayPush: (peer) => isOfCell(membership, peer, ['full', 'light']),
         authorizePush: (peer) => requireRight(membership.limitOf(peer), ['content.add']),

@@ -294,6 +294,10 @@ class ContentService implements Content {
     return (await this.open(path, signal)).cid
   }
 
+  async resolveName(path: string, signal: AbortSignal, at?: string): Promise<string> {
+    return this.#init.resolveName?.(path, signal, at) ?? path
+  }
+
   async open(path: string, signal: AbortSignal, sending?: Sending): ReturnType<Content['open']> {
     try {
       const { cid, tree } = await this.#resolve(path, signal, sending)
@@ -390,8 +394,7 @@ class ContentService implements Content {
     signal: AbortSignal,
     { isForSending }: Sending = {},
   ): Promise<{ cid: CID; tree: TreeOptions }> {
-    const { resolveName } = this.#init
-    const parsed = parsePath(isNameOrLabel(path) && resolveName !== undefined ? await resolveName(path, signal) : path)
+    const parsed = parsePath(isNameOrLabel(path) ? await this.resolveName(path, signal) : path)
     const tree = { get: this.#running().operation({ isReadOnly: true, isForSending }), signal }
     return { cid: await resolvePath(parsed, tree), tree }
   }

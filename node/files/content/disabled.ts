@@ -26,6 +26,7 @@ export const NO_CONTENT: Content = {
   built: { add: refuse, find: async () => 'none', sweep: async () => undefined },
   put: refuse,
   resolve: refuse,
+  resolveName: refuse,
   open: refuse,
   onStored: refuse,
   openToMesh: refuse,

@@ -17,27 +17,36 @@ export function create(node: NodeContext): RunningFeature {
   const { content, repo } = node.operations
   const beside = besideQuota(node.paths)
   const health = node.content.health && new HealthService(node, node.content.health)
+  const versionAt = async (path: string, at: string | undefined, signal: AbortSignal): Promise<string> =>
+    at === undefined ? path : node.content.resolveName(path, signal, at)
   return {
     start: async () => health?.start(),
     stop: async () => health?.stop(),
     serveRoutes: (route: typeof routes) => [
-      serve(route.readContent, ({ params: { path, ...range }, signal, isForSending }) =>
-        content.cat(path, { ...range, isForSending }, signal),
+      serve(route.readContent, async ({ params: { path, at, ...range }, signal, isForSending }) =>
+        content.cat(await versionAt(path, at, signal), { ...range, isForSending }, signal),
       ),
-      serve(route.getContent, ({ params: { path, car, name, cids = false }, signal, isForSending }) => {
-        if (car) return { type: CAR_TYPE, chunks: content.car(path, signal, { isForSending }) }
-        const entries = asTarEntries(content.walk(path, signal, { isForSending }), path, name)
-        return { type: TAR_TYPE, chunks: writeTar(entries, { isPrivate: true, hasCids: cids }) }
+      serve(
+        route.getContent,
+        async ({ params: { path: asked, at, car, name, cids = false }, signal, isForSending }) => {
+          const path = await versionAt(asked, at, signal)
+          if (car) return { type: CAR_TYPE, chunks: content.car(path, signal, { isForSending }) }
+          const entries = asTarEntries(content.walk(path, signal, { isForSending }), asked, name)
+          return { type: TAR_TYPE, chunks: writeTar(entries, { isPrivate: true, hasCids: cids }) }
+        },
+      ),
+      serve(route.listDirectory, async (call) => {
+        const path = await versionAt(call.params.path, call.params.at, call.signal)
+        return call.params.recursive
+          ? (await trees()).listRecursively(node.content, path, call)
+          : content.ls(path, call.signal)
       }),
-      serve(route.listDirectory, async (call) =>
-        call.params.recursive
-          ? (await trees()).listRecursively(node.content, call)
-          : content.ls(call.params.path, call.signal),
-      ),
       serve(route.diffContent, async (call) => (await trees()).diff(node.content, call)),
       serve(route.listTree, async (call) => (await trees()).listTree(node.content, call)),
       serve(route.getFiles, async (call) => (await trees()).getFiles(node.content, call)),
-      serve(route.statContent, ({ params: { path, ...options }, signal }) => content.stat(path, signal, options)),
+      serve(route.statContent, async ({ params: { path, at, ...options }, signal }) =>
+        content.stat(await versionAt(path, at, signal), signal, options),
+      ),
       serve(route.showRepo, async () => ({
         ...(await repo.stat()),
         ...(await health?.stat()),

@@ -1,21 +1,27 @@
 import { z } from 'zod'
 import { isCid } from '../../../protocols/shared/content-path.ts'
 import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../../base/http/route.ts'
-import { lineOfText, nothing, cidPath as path, stale } from '../../base/http/shapes.ts'
+import { ALL_RESOURCES, type Resource } from '../../base/http/rights.ts'
+import { atParam as at, lineOfText, nothing, cidPath as path, stale } from '../../base/http/shapes.ts'
 import { diffRow, gcRow, lsRow, repoStatDocument, statDocument, treeRow, verifyRow } from './schemas.ts'
 import { FOR_OWNERS } from '../../base/http/peer-route.ts'
 
 const byteCount = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER)
+
+/** A right to a name covers only its newest version. */
+const pathOrAll = (params: { path: string; at?: string }): Resource[] => [
+  params.at === undefined ? params.path : ALL_RESOURCES,
+]
 
 export const readContent = defineRoute({
   method: 'GET',
   path: '/api/v1/cat',
   policy: 'read',
   action: 'content.read',
-  resources: ({ path }) => [path],
+  resources: pathOrAll,
   waitsFor: 'a node that has this content',
   summary: 'Returns the contents of a file.',
-  params: z.strictObject({ path, offset: byteCount.exactOptional(), length: byteCount.exactOptional(), stale }),
+  params: z.strictObject({ path, at, offset: byteCount.exactOptional(), length: byteCount.exactOptional(), stale }),
   answers: { bytes: [BYTES_TYPE] },
 })
 
@@ -24,11 +30,12 @@ export const getContent = defineRoute({
   path: '/api/v1/get',
   policy: 'read',
   action: 'content.read',
-  resources: ({ path }) => [path],
+  resources: pathOrAll,
   waitsFor: 'a node that has this content',
   summary: 'Returns a file or a whole directory as a tar archive or, with `car`, as a CARv1.',
   params: z.strictObject({
     path,
+    at,
     car: z.boolean().default(false),
     name: lineOfText(255)
       .regex(/^(?!\.\.?$)[^/\\]+$/, 'give the name of one file or directory')
@@ -45,11 +52,12 @@ export const listDirectory = defineRoute({
   path: '/api/v1/ls',
   policy: 'read',
   action: 'content.read',
-  resources: ({ path }) => [path],
+  resources: pathOrAll,
   waitsFor: 'a node that has this content',
   summary: 'What a directory holds.',
   params: z.strictObject({
     path,
+    at,
     recursive: z.boolean().exactOptional().describe('List the whole tree; each `name` is then a path'),
     stale,
   }),
@@ -111,11 +119,12 @@ export const statContent = defineRoute({
   path: '/api/v1/stat',
   policy: 'read',
   action: 'content.read',
-  resources: ({ path }) => [path],
+  resources: pathOrAll,
   waitsFor: 'a node that has this content',
   summary: 'Returns the size and type of a CID’s content.',
   params: z.strictObject({
     path,
+    at,
     shallow: z
       .boolean()
       .exactOptional()

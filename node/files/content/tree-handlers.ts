@@ -36,8 +36,8 @@ async function* mapped<Row>(batches: AsyncIterable<Change[]>, rowsOf: (change: C
   for await (const batch of batches) yield batch.flatMap(rowsOf)
 }
 
-export async function listRecursively(content: Content, call: CallOf<'listDirectory'>) {
-  const changes = compareTrees({ after: await content.open(call.params.path, call.signal) })
+export async function listRecursively(content: Content, root: string, call: CallOf<'listDirectory'>) {
+  const changes = compareTrees({ after: await content.open(root, call.signal) })
   const rowsOf = ({ path, after }: Change): LsRow[] => {
     const { link: _link, cid = '', ...entry } = after!
     return path === '' && entry.type === 'directory' ? [] : [{ name: path.toWellFormed(), cid, ...entry }]

@@ -110,6 +110,8 @@ export interface Content extends Service, ContentOperations {
   mayServe(peerId: string, cid: CID): Promise<boolean>
   /** Registers content that gives way when a writer finds the store full and a sweep does not help. */
   yieldRoom(content: YieldingContent): void
+  /** Turns a name into `CID[/path]`. */
+  resolveName: NameResolver
   /** CID of `CID[/path]`; what is on the way is fetched. */
   resolve(path: string, signal: AbortSignal): Promise<CID>
   /** As `resolve`, with the means to read what lies below. */

@@ -32,10 +32,10 @@ export async function contentToRead(client: Client, io: Io, text: string, at?: s
 /** commander's parser for a version: its number, or a time. */
 export const atArgument = (text: string): string => (/^\d+$/.test(text) ? text : new Date(readTime(text)).toISOString())
 
-export function atFlag(command: Command): Command {
+export function atFlag(command: Command, subject = 'for a name'): Command {
   return command.option(
     '--at <version>',
-    'for a name, the version with this number, or that of a time such as 7d or 2030-01-31',
+    `${subject}, the version with this number, or that of a time such as 7d or 2030-01-31`,
     atArgument,
   )
 }

@@ -9,15 +9,15 @@ import { createStatusLine } from '../../base/cli/progress.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { humanSize, printable, shellWord } from '../../base/cli/text.ts'
 import { Omissions, type DiffRow } from '../content/index.ts'
-import { contentToRead } from '../pins/index.ts'
+import { atFlag, contentToRead } from '../pins/index.ts'
 import { diffTrees, keeperOf, ruleFlags, type Rules, type Side } from '../trees/index.ts'
 
 export const register: Register = (program, io) => {
-  const command = ruleFlags(staleFlag(program.command('diff <from> <to>'), io))
+  const command = ruleFlags(atFlag(staleFlag(program.command('diff <from> <to>'), io), 'for the first name'))
     .description('list what differs between two versions or CIDs, or between one of them and a ./directory')
-    .action(async (from: string, to: string, rules: Rules) => {
+    .action(async (from: string, to: string, { at, ...rules }: Rules & { at?: string }) => {
       const [client, line, omitted] = [createClient(io), createStatusLine(io), new Omissions()]
-      const sides = await Promise.all([sideOf(client, io, from), sideOf(client, io, to)])
+      const sides = await Promise.all([sideOf(client, io, from, at), sideOf(client, io, to)])
       const context = { client, keeper: keeperOf(io), signal: io.signal, show: line.show }
       const counts = { added: 0, changed: 0, removed: 0, renamed: 0 }
       try {
@@ -33,17 +33,17 @@ export const register: Register = (program, io) => {
       if (io.flags.json === undefined) io.note(told.join(', ') || 'no differences')
       for (const text of omitted.describe()) io.note(printable(text))
     })
-  examples(command, 'kairos diff @survey~1 @survey', 'kairos diff survey ./survey')
+  examples(command, 'kairos diff @survey~1 @survey', 'kairos diff survey survey --at 7d', 'kairos diff survey ./survey')
 }
 
 /** A bare word may be both a name and a directory. It is the name if there is one. */
-async function sideOf(client: Client, io: Io, text: string): Promise<Side> {
-  const isStored = isNamed(text) || contentPath(text) !== undefined
+async function sideOf(client: Client, io: Io, text: string, at?: string): Promise<Side> {
+  const isStored = at !== undefined || isNamed(text) || contentPath(text) !== undefined
   const isHere = !isStored && existsSync(text)
   if (!isStored && (/^\.\.?([/\\]|$)/.test(text) || isAbsolute(text) || (isHere && text.endsWith('/'))))
     return { path: text }
   try {
-    const stored = await contentToRead(client, io, text)
+    const stored = await contentToRead(client, io, text, at)
     if (isHere) io.note(printable(`${text} means what is stored; the local one is ${shellWord(`./${text}`)}`))
     return stored
   } catch (error) {

@@ -2,7 +2,7 @@ import { contentPath } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
-import { contentToRead } from '../pins/index.ts'
+import { atFlag, contentToRead } from '../pins/index.ts'
 import { getContent, readContent } from '../content/index.ts'
 import { isPipeOrDevice, isStdout, writeOutput } from '../../base/cli/output.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
@@ -20,12 +20,13 @@ interface Flags {
   car?: true
   update?: true
   from?: string
+  at?: string
 }
 
 export const register: Register = (program, io) => {
-  const command = staleFlag(program.command('get <cid>'), io)
+  const command = atFlag(staleFlag(program.command('get <cid>'), io))
     .description(
-      'save a file or directory (CID or CID/path) to disk; it is private unless it was added with --preserve-mode',
+      'save a file or directory (a CID or a name, with a path below it) to disk; it is private unless it was added with --preserve-mode',
     )
     .option(
       '-o, --output <path>',
@@ -34,12 +35,12 @@ export const register: Register = (program, io) => {
     .option('--car', 'write one CAR file with all blocks')
     .option('--update', 'bring an existing copy to this version; files that were changed there stay as they are')
     .option('--from <version>', 'with --update: the version that the copy has, if this user’s `get` has not written it')
-    .action(async (text: string, { output, car, update, from }: Flags) => {
+    .action(async (text: string, { output, car, update, from, at }: Flags) => {
       if (update && (car !== undefined || isStdout(output ?? '.') || output === ''))
         throw new CodedError('E_USAGE', '--update needs a file or directory, and cannot write a CAR file or stdout')
       if (from !== undefined && !update) throw new CodedError('E_USAGE', '--from needs --update')
       const client = createClient(io)
-      const path = await contentToRead(client, io, text)
+      const path = await contentToRead(client, io, text, at)
       const target = output ?? nameOf(contentPath(text) ?? text.trimStart(), car)
       if (update)
         return updateCopy(io, client, { stored: path, target, from: from && (await contentToRead(client, io, from)) })

@@ -1,4 +1,4 @@
-import { contentToRead } from '../pins/index.ts'
+import { atFlag, contentToRead } from '../pins/index.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { widthOf } from '../../base/cli/io.ts'
 import { examples, longFlag, type Register } from '../../base/cli/program.ts'
@@ -11,14 +11,17 @@ const SIZE_WIDTH = 9
 const LEAST_WITH_CIDS = 100
 
 export const register: Register = (program, io) => {
-  const command = staleFlag(longFlag(program.command('ls <cid>'), io), io)
-    .description('list a directory (CID or CID/path); -l also shows stored modes and times')
+  const command = atFlag(staleFlag(longFlag(program.command('ls <cid>'), io), io))
+    .description('list a directory (a CID or a name, with a path below it); -l also shows stored modes and times')
     .option('-r, --recursive', 'list the whole tree, and say how large it is')
-    .action(async (text: string, { recursive }: { recursive?: true }) => {
+    .action(async (text: string, { recursive, at }: { recursive?: true; at?: string }) => {
       const client = createClient(io)
       const hasCids = (widthOf(io) ?? Infinity) >= LEAST_WITH_CIDS
       let [files, bytes] = [0, 0]
-      for await (const row of client.rows(listDirectory, { path: await contentToRead(client, io, text), recursive })) {
+      for await (const row of client.rows(listDirectory, {
+        path: await contentToRead(client, io, text, at),
+        recursive,
+      })) {
         if (row.type === 'file') [files, bytes] = [files + 1, bytes + row.size]
         await io.row(row, () => `${hasCids ? `${row.cid}  ` : ''}${describe(row, io.isLong === true)}`)
       }

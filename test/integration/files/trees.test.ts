@@ -25,6 +25,7 @@ describe('trees', () => {
       .split('\n')
       .map((line) => JSON.parse(line))
   const assertEqual = (a: string, b: string) => execFileSync('diff', ['-r', '--no-dereference', a, b])
+  const read = (name: string) => fs.readFileSync(mesh.stage.path('desk', name), 'utf8').trim()
   async function settle(): Promise<void> {
     fs.writeFileSync(mesh.stage.path('clock'), '.')
     const written = fs.statSync(mesh.stage.path('clock'))
@@ -52,6 +53,34 @@ describe('trees', () => {
       expect(root.changes).to.include({ unchanged: 4, readFiles: 4 })
     })
 
+    it('become versions with the size of the whole tree, which every reading verb finds by --at', async () => {
+      const path = await tree({ 'a/1': 'one', 'a/2': 'two', 'b/c/3': 'three' })
+      const addAgain = () => run('add', '-rQ', path, '--name', 'counted')
+      await settle()
+      const first = (await addAgain()).stdout.trim()
+      fs.rmSync(join(path, 'b'), { recursive: true })
+      expect(await addAgain()).to.include({ code: 0 })
+      fs.writeFileSync(join(path, 'a/2'), 'second')
+      await addAgain()
+      const { versions } = JSON.parse((await run('name', 'history', 'counted', '--json')).stdout)
+      expect(versions.map(({ files, bytes }) => `${files} files, ${bytes} B`)).to.deep.equal([
+        '2 files, 9 B',
+        '2 files, 6 B',
+        '3 files, 11 B',
+      ])
+      fs.rmSync(join(path, 'a'), { recursive: true })
+      expect((await addAgain()).stderr).to.include('the new version has no files')
+
+      expect((await run('ls', 'counted/b', '--at', '1')).stdout).to.include('c/')
+      expect((await run('stat', 'counted', '--at', '1')).stdout).to.include(first)
+      expect((await run('diff', 'counted', 'counted', '--at', '2')).stdout).to.equal('changed  a/2  (3 B -> 6 B)\n')
+      await mesh.did('desk', 'get', 'counted', '--at', '1', '-o', path)
+      expect(fs.readFileSync(join(path, 'b/c/3'), 'utf8')).to.equal('three')
+      const headers = { authorization: `Bearer ${read('api.token')}` }
+      const answer = await fetch(`${read('api')}/api/v1/cat?path=counted/a/2&at=2`, { headers })
+      expect(await answer.text()).to.equal('two')
+    })
+
     it('are read in full with another layout, and after the node has lost their blocks', async () => {
       const path = await tree({ 'a/1': 'only here', b: 'and here' })
       await settle()
@@ -64,7 +93,6 @@ describe('trees', () => {
 
     it('cannot build on a tree that the caller may not read, or that was not named as a base', async () => {
       const cid = await add(await tree({ secret: 'private' }))
-      const read = (name: string) => fs.readFileSync(mesh.stage.path('desk', name), 'utf8').trim()
       const other = await add(await tree({ open: 'known' }))
       const send = async (token: string, bases: string) => {
         const entries = [{ path: 'mine', type: 'directory', size: 0, cid }]

@@ -1,4 +1,5 @@
 // The library's work on local directories. It is loaded on first use.
+import { resolve } from 'node:path'
 import type { Client } from '../../../base/cli/client.ts'
 import { TAR_TYPE } from '../../../base/http/route.ts'
 import { getContent, writeTar, type DiffRow } from '../../../files/content/index.ts'
@@ -27,10 +28,11 @@ export async function addPath(context: TreeContext, path: string, options: types
     listsUnchanged: false,
     note() {},
   })
+  const source = params.pin === false ? undefined : resolve(path).toWellFormed()
   let cid: string | undefined
   const rows = add.run([path], (entries, bases) => {
     const body = { type: TAR_TYPE, chunks: writeTar(entries, { hasCids: true }) }
-    return context.client.upload(addContent, { ...params, pinName: name, bases }, body)
+    return context.client.upload(addContent, { ...params, pinName: name, bases, source }, body)
   })
   for await (const row of rows) if ('cid' in row) cid = row.cid
   onSummary?.({ changes: add.readings[0]!.changes(), leftOut: add.omitted.toJSON() })

@@ -73,7 +73,7 @@ async function* addPinned(
       roots.note(row)
       yield row
     }
-    await pushes.finish()
+    await Promise.all([pushes.finish(), roots.complete(content, signal)])
     const allocations = pin.allocations ?? pins.placement(pin).filter((peerId) => peerId === self || pushes.has(peerId))
     const all = roots.list().map(([cid, added]): Root => [cid, { ...WHOLE_AND_LASTING, ...pin, added }])
     yield* pinAll(parts, all, { allocations, wait, commit }, signal)
