@@ -7,7 +7,7 @@ import { freshBundle } from '../../node/fresh-bundle.js'
 import { Parts } from '../../node/run-script.js'
 import { startNode, type RunningNode } from '../../node/node.ts'
 import { createLog } from '../../node/base/telemetry/log.ts'
-import { TEST_STATE, type Ended, type RunOptions } from './kairos.ts'
+import type { Ended, RunOptions } from './kairos.ts'
 
 const NEVER = new AbortController().signal
 
@@ -67,12 +67,7 @@ function memoryStreams({ env = {}, input = '' }: Told): { streams: Streams; writ
       },
     })
   return {
-    streams: {
-      stdin: new PassThrough().end(input),
-      stdout: into(stdout),
-      stderr: into(stderr),
-      env: { ...TEST_STATE, ...env },
-    },
+    streams: { stdin: new PassThrough().end(input), stdout: into(stdout), stderr: into(stderr), env },
     written: () => ({ stdout: Buffer.concat(stdout).toString(), stderr: Buffer.concat(stderr).toString() }),
   }
 }

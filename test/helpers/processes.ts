@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { temporaryParent } from '../../node/base/storage/temporary.ts'
 import { kairosHere, runHere, told, type NodeHere } from './here.ts'
-import { ended, startKairos, type Ended, type RunOptions } from './kairos.ts'
+import { ended, startKairos, TEST_STATE, type Ended, type RunOptions } from './kairos.ts'
 
 const POLL_MS = 100
 /** To ask a node costs it processor time that it may need for what is waited for: so many times as long is nothing asked. */
@@ -63,7 +63,8 @@ export class Stage {
     const options = { ...given, ...this.programs.get(node) }
     const line = ['--path', this.path(node), ...args]
     const { bin, timeoutMs = LONGEST_COMMAND_MS } = { bin: this.#bin, ...options }
-    if (bin === undefined) return kairosHere(line, options, AbortSignal.timeout(timeoutMs))
+    if (bin === undefined)
+      return kairosHere(line, { ...options, env: { ...TEST_STATE, ...options.env } }, AbortSignal.timeout(timeoutMs))
     const child = startKairos(line, { ...options, bin })
     child.stdin.end(options.input)
     return this.watch(child).end

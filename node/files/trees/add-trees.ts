@@ -18,14 +18,16 @@ import { Reading, type Changes } from './reading.ts'
 import { RecordFile, type Keeper, type Known } from './records.ts'
 import { Stamper } from './stamper.ts'
 
+const BATCH_ROWS = 1024
+
 interface AddTreesOptions extends FilesOptions {
   layout: LayoutOptions
   /** Without it, no record is read or written. */
   keeper?: Keeper | undefined
   /** Reads every file, whatever the record says. */
   reread?: boolean | undefined
-  /** Also yields the rows of what was not sent, so that the rows are those of a first add. */
-  listsUnchanged: boolean
+  /** Gets the rows of what was not sent, each before the next row of the node, so that together they are those of a first add. */
+  onUnchanged?: ((rows: AddRow[]) => Promise<void>) | undefined
 }
 
 /** Gives the entries to a node. With `bases`, they are only the differences from those trees. */
@@ -74,7 +76,7 @@ export class TreeAdd {
 
   async *#rows<Other extends object>(send: Send<Other>, bases: string[] | undefined): AsyncGenerator<RootRow | Other> {
     const byName = new Map(this.readings.map((reading) => [cleanPath(reading.source.name), reading]))
-    const order = bases && this.#options.listsUnchanged ? this.#inOrder() : undefined
+    const order = bases && this.#options.onUnchanged ? this.#inOrder() : undefined
     const last = this.readings.findLast(({ source }) => source.entries.get('')!.type === 'directory')
     for await (const row of send(this.#entries(), bases)) {
       const [reading, below = ''] = 'cid' in row ? locate(byName, row.path) : []
@@ -83,8 +85,10 @@ export class TreeAdd {
         yield row
         continue
       }
+      const unchanged: AddRow[] = []
       for (let next = order?.next().value; next !== undefined && next !== found; next = order!.next().value)
-        if ('path' in next) yield next
+        if ('path' in next && unchanged.push(next) === BATCH_ROWS) await this.#options.onUnchanged!(unchanged.splice(0))
+      if (unchanged.length > 0) await this.#options.onUnchanged!(unchanged)
       Object.assign(found, { cid: row.cid }, row.dagSize !== undefined && { dagSize: row.dagSize })
       const changes = below === '' ? reading!.changes() : undefined
       const leftOut = below === '' && reading === last ? this.omitted.toJSON() : {}
@@ -100,12 +104,13 @@ export class TreeAdd {
 
   /** Yields each entry in the order of a node's rows: the files, and then each directory after those that it holds. */
   *#inOrder(): Generator<Found | AddRow, undefined> {
+    const names = new Map(this.readings.map((reading) => [reading, cleanPath(reading.source.name)]))
     const rowOf = (reading: Reading, below: string, found: Found): Found | AddRow => {
       const known: Known | undefined = reading.kept(below)
       if (known === undefined) return found
       const { cid = '', size, dagSize } = known
       return {
-        path: joined(cleanPath(reading.source.name), below),
+        path: joined(names.get(reading)!, below),
         cid,
         size,
         ...(dagSize !== undefined && { dagSize }),

@@ -25,6 +25,9 @@ const ELSEWHERE = [
   'kairos cell recover',
   'kairos cell rejoin',
   'kairos coherence history --from 7d --svg',
+  'kairos diff',
+  'kairos get @survey',
+  'kairos ls -r',
   'kairos glyph',
   'kairos run',
   // These must never reach the service manager of this machine.

@@ -25,7 +25,6 @@ export async function addPath(context: TreeContext, path: string, options: types
     layout: params,
     keeper: context.keeper,
     reread,
-    listsUnchanged: false,
     note() {},
   })
   const source = params.pin === false ? undefined : resolve(path).toWellFormed()

@@ -21,7 +21,7 @@ import { humanSize, printable } from '../../../base/cli/text.ts'
 import { keeperOf, readRules, ruleFlags, TreeAdd, type Rules } from '../../trees/index.ts'
 import type { AddPinRow } from '../schemas.ts'
 import { addContent } from './add-route.ts'
-import { TreeSummary, warn } from './tree-summary.ts'
+import { printRows, TreeSummary, warn } from './tree-summary.ts'
 
 /** A smaller file gains nothing from being handed over by its path. */
 const BY_PATH_FROM_BYTES = 4 * 1_048_576
@@ -226,7 +226,7 @@ async function* addTrees<Other extends object>(
     keeper: onlyHash === undefined ? keeperOf(io) : undefined,
     reread: flags.reread,
     // A person wants to see the change, and a program may want the CID of every file.
-    listsUnchanged: quieter === undefined && (io.stdout.isTTY !== true || io.flags.json === true),
+    onUnchanged: quieter || (io.stdout.isTTY && !io.flags.json) ? undefined : (rows) => printRows(io, rows),
     onProgress: (count) => line.show(() => `looked at ${count} entries`),
     note: (text) => io.note(printable(text)),
     warn: (text) => warn(io, text),

@@ -1,6 +1,6 @@
 import type { Io } from '../../../base/cli/io.ts'
 import { counted, humanSize, printable, someOf } from '../../../base/cli/text.ts'
-import { joined } from '../../content/index.ts'
+import { joined, type AddRow } from '../../content/index.ts'
 import type { Changes, TreeAdd } from '../../trees/index.ts'
 
 /** What `add` says after a tree, where a long list of files cannot push it out of sight. */
@@ -40,6 +40,14 @@ export class TreeSummary {
 function describeChanges({ added, changed, removed, unchanged, readFiles, readBytes }: Changes): string {
   const counts = `${added} added, ${changed} changed, ${removed} removed and ${unchanged} unchanged since the last add`
   return `${counts}; read ${counted(readFiles, 'file')} (${humanSize(readBytes)})`
+}
+
+/** Prints the rows of many unchanged files with one write, which takes a fraction of the time. */
+export function printRows(io: Io, rows: AddRow[]): Promise<void> {
+  const { json, quiet } = io.flags
+  const lineOf = (row: AddRow): string =>
+    json ? JSON.stringify(row) : quiet ? row.cid : `added ${row.cid} ${printable(row.path)}`
+  return io.write(`${rows.map(lineOf).join('\n')}\n`)
 }
 
 /** Unlike a note, this is also printed with `-q`. */
