@@ -91,7 +91,7 @@ describe('the library of a node', () => {
     const kairos = (...args: string[]) => kairosHere(['--path', stage.path('north'), ...args])
     expect((await kairos('pin', 'ls')).stdout).to.match(/third, (first, second|second, first)/)
     const { stdout } = await kairos('pin', 'rm', 'third')
-    expect(stdout).to.include('removed the name third; the same content stays pinned as')
+    expect(stdout).to.include('removed the name third').and.include(`${cid} stays pinned`)
     await north.unpin('first')
     expect(await pins.get({ path: cid })).to.include({ replicationMin: 1, replicationMax: 1, expires })
     expect(textOf(await north.cat('second'))).to.equal('Twice.')
@@ -102,6 +102,28 @@ describe('the library of a node', () => {
     expect(saved.stdout).to.equal('saved to second\n')
     await north.unpin('second')
     expect(await catchCode(() => pins.get({ path: cid }))).to.equal('E_PIN_UNKNOWN')
+  })
+
+  it('keeps the versions of a name, reads each, goes back and prunes', async () => {
+    for (const text of ['one', 'two', 'three']) await north.add(text, { name: 'diary', wait: true })
+    const numbers = async (options = {}) => (await south.history('diary', options)).map(({ number }) => number)
+    expect([await numbers(), await numbers({ limit: 2 })]).to.deep.equal([
+      [3, 2, 1],
+      [3, 2],
+    ])
+    const read = [
+      south.cat('diary~1'),
+      south.cat('diary', { at: 1 }),
+      south.cat('@diary', { at: new Date(Date.now() + 60_000) }),
+    ]
+    expect((await Promise.all(read)).map(textOf)).to.deep.equal(['two', 'one', 'three'])
+    expect(await south.revert('diary', { at: 1 })).to.include({ number: 4 })
+    await south.removeName('diary', { at: 2 })
+    await north.keep('diary', 2)
+    await until(async () => (await numbers()).join() === '4,3')
+    expect((await south.names({ start: 'dia' })).map(({ keep: rule }) => rule)).to.deep.equal(['2'])
+    await south.removeName('diary')
+    expect(await south.names({ start: 'dia' })).to.deep.equal([])
   })
 
   it('refuses to wait for events that cannot come', () => {

@@ -6,7 +6,8 @@ import type { Client } from '../../../base/cli/client.ts'
 import type { NodeContext, Operations } from '../../../base/host/node-context.ts'
 import { BYTES_TYPE } from '../../../base/http/route.ts'
 import { listDirectory, readContent } from '../../../files/content/routes.ts'
-import { contentMeant } from '../../../files/pins/index.ts'
+import { keepVersions, listNames, removeName, revertName } from '../../../files/names/routes.ts'
+import { contentMeant, showNameHistory } from '../../../files/pins/index.ts'
 import { addContent, addPin, getPin, removePin } from '../../../files/pins/routes.ts'
 import type { PinDocument } from '../../../files/pins/schemas.ts'
 import type { TreeContext } from '../../../files/trees/index.ts'
@@ -28,10 +29,13 @@ import type { CallOptions, Stream } from '../../rpc/client/types.ts'
 import type { HeliaOptions, NodeHelia } from '../helia/helia.ts'
 import { copyOf, createLocalClient, loadMethods, type Local } from './calls.ts'
 import { checkEventTypes, type EventType, type KairosEvent } from './events.ts'
+import { toUnixMs } from './times.ts'
 import type * as types from './types.ts'
+import { atOf, keepOf, versionMeant } from './versions.ts'
 
 type Trees = typeof import('./trees.ts')
 
+const PAGE_ROWS = 1000
 const READY_POLL_MS = 100
 /** A time in 1973. */
 const LEAST_UNIX_MS = 1e11
@@ -203,10 +207,14 @@ export class KairosNode implements AsyncDisposable {
   add(source: types.LocalPath, options?: types.AddPathOptions): Promise<string>
   async add(data: types.FileData | types.LocalPath, options: types.AddFileOptions = {}): Promise<string> {
     if (isLocalPath(data)) return this.#onTrees(options, (trees, context) => trees.addPath(context, data.path, options))
-    const { signal, name, ...params } = options
+    const { signal, name, keep, ...params } = options
     const body = { type: BYTES_TYPE, chunks: chunksOf(data) }
     let cid: string | undefined
-    for await (const row of this.#client({ signal }).upload(addContent, { ...params, pinName: name }, body))
+    for await (const row of this.#client({ signal }).upload(
+      addContent,
+      { ...params, pinName: name, keep: keepOf(keep) },
+      body,
+    ))
       if ('cid' in row) cid = row.cid
     return cid!
   }
@@ -224,23 +232,69 @@ export class KairosNode implements AsyncDisposable {
     await this.#client(options).ask(removePin, { path: cid })
   }
 
-  /** Reads a file by its CID, a path below a CID, or the name of its pin. Await all bytes, or iterate over the chunks. */
+  /** Lists the cell's names in sorted order, each with its newest version. */
+  async names({ signal, start }: { start?: string } & CallOptions = {}): Promise<types.NameRow[]> {
+    const [client, all]: [Client, types.NameRow[]] = [this.#client({ signal }), []]
+    for (let after: string | null | undefined; after !== null;) {
+      const page = await client.ask(listNames, { start, after, limit: PAGE_ROWS })
+      all.push(...page.entries)
+      after = page.next
+    }
+    return all
+  }
+
+  /** Lists the versions of a name, the newest first. */
+  async history(name: string, options: types.HistoryOptions = {}): Promise<types.VersionRow[]> {
+    const { signal, limit = Infinity, copies } = options
+    const [client, all]: [Client, types.VersionRow[]] = [this.#client({ signal }), []]
+    for (let before: number | null | undefined; before !== null && all.length < limit;) {
+      const page = await client.ask(showNameHistory, {
+        name,
+        before,
+        copies,
+        limit: Math.min(limit - all.length, PAGE_ROWS),
+      })
+      all.push(...page.versions)
+      before = page.next
+    }
+    return all
+  }
+
+  /** Makes the content of an earlier version the next one. Without `at`, that is the version before the newest. */
+  revert(name: string, { signal, at }: types.VersionOptions = {}): Promise<types.NameChange> {
+    return this.#client({ signal }).ask(revertName, { name, at: atOf(at) })
+  }
+
+  /** Sets how many versions a name keeps from now on, and drops the others. @returns how many it has dropped */
+  async keep(name: string, rule: types.KeepRule, options?: CallOptions): Promise<number> {
+    return (await this.#client(options).ask(keepVersions, { name, keep: keepOf(rule)! })).dropped
+  }
+
+  /** Removes a name with all its versions, or with `at` one version. */
+  async removeName(name: string, { signal, at }: types.VersionOptions = {}): Promise<void> {
+    await this.#client({ signal }).ask(removeName, { name, at: atOf(at) })
+  }
+
+  /** Reads a file by its CID or name, with a path below it. Await all bytes, or iterate over the chunks. */
   cat(
     cid: string,
-    { signal, ...range }: { offset?: number; length?: number } & CallOptions = {},
+    { signal, at, ...range }: { offset?: number; length?: number } & types.VersionOptions = {},
   ): Stream<Uint8Array, Uint8Array> {
     const stop = new AbortController()
     const client = this.#client({ signal: signal ? anySignal([signal, stop.signal]) : stop.signal })
     async function* read(): AsyncGenerator<Uint8Array, void> {
-      yield* client.bytes(readContent, { ...range, path: await contentMeant(client, cid) })
+      yield* client.bytes(readContent, { ...range, path: await versionMeant(client, cid, at) })
     }
     return streamOf(read(), () => 'bytes', stop)
   }
 
   /** Lists a directory, or with `recursive` its whole tree. */
-  async ls(cid: string, { signal, recursive }: { recursive?: boolean } & CallOptions = {}): Promise<types.LsRow[]> {
+  async ls(
+    cid: string,
+    { signal, at, recursive }: { recursive?: boolean } & types.VersionOptions = {},
+  ): Promise<types.LsRow[]> {
     const client = this.#client({ signal })
-    return arrayOf(client.rows(listDirectory, { path: await contentMeant(client, cid), recursive }))
+    return arrayOf(client.rows(listDirectory, { path: await versionMeant(client, cid, at), recursive }))
   }
 
   /** Lists what differs between two versions or CIDs, or between one of them and a local `{ path }`. */
@@ -253,13 +307,13 @@ export class KairosNode implements AsyncDisposable {
   }
 
   /** Saves a file or directory under a new path, or a directory into an empty one. */
-  get(cid: string, target: string, options: CallOptions = {}): Promise<void> {
-    return this.#onTrees(options, (trees, context) => trees.get(context, cid, target))
+  get(cid: string, target: string, options: types.VersionOptions = {}): Promise<void> {
+    return this.#onTrees(options, (trees, context) => trees.get(context, cid, target, options))
   }
 
   /** Brings a local copy to a version. Local work stays, and `kept` names where it stands in the way. */
   updateCopy(cid: string, target: string, options: types.UpdateCopyOptions = {}): Promise<types.Update> {
-    return this.#onTrees(options, (trees, context) => trees.update(context, cid, target, options.from))
+    return this.#onTrees(options, (trees, context) => trees.update(context, cid, target, options))
   }
 
   async #onTrees<T>(options: CallOptions, work: (trees: Trees, context: TreeContext) => Promise<T>): Promise<T> {
@@ -395,14 +449,6 @@ async function* chunksOf(data: types.FileData): AsyncGenerator<Uint8Array> {
     // The copy lets the program reuse its buffer.
     yield Buffer.from(chunk)
   }
-}
-
-function toUnixMs(time: types.Time): number {
-  const ms = new Date(time).getTime()
-  if (!Number.isNaN(ms)) return ms
-  throw new CodedError('E_INVALID_INPUT', `${String(time)} is not a time`, {
-    hint: 'give a Date, Unix milliseconds, or a text such as 2026-03-01T12:00Z',
-  })
 }
 
 /** A stream of `fs` has a `path` too. */

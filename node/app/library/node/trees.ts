@@ -3,18 +3,18 @@ import { resolve } from 'node:path'
 import type { Client } from '../../../base/cli/client.ts'
 import { TAR_TYPE } from '../../../base/http/route.ts'
 import { getContent, writeTar, type DiffRow } from '../../../files/content/index.ts'
-import { contentMeant } from '../../../files/pins/index.ts'
 import { addContent } from '../../../files/pins/routes.ts'
 import { diffTrees, getTree, readRules, TreeAdd, updateTree } from '../../../files/trees/index.ts'
 import type { Side, TreeContext, Update } from '../../../files/trees/index.ts'
 import type * as types from './types.ts'
+import { keepOf, versionMeant } from './versions.ts'
 
 export function contextOf(client: Client, nodeDirectory: string, signal: AbortSignal): TreeContext {
   return { client, keeper: { env: process.env, node: nodeDirectory, nodeDirectory }, signal }
 }
 
 export async function addPath(context: TreeContext, path: string, options: types.AddPathOptions): Promise<string> {
-  const { signal: _signal, name, reread, skipUnreadable, onSummary, ...rest } = options
+  const { signal: _signal, name, keep, reread, skipUnreadable, onSummary, ...rest } = options
   const { hidden, dereference, ignore, ignoreRulesPath, ...params } = rest
   const add = new TreeAdd({
     ...(await readRules({ hidden, dereference, ignore, ignoreRulesPath }, context.signal)),
@@ -31,7 +31,7 @@ export async function addPath(context: TreeContext, path: string, options: types
   let cid: string | undefined
   const rows = add.run([path], (entries, bases) => {
     const body = { type: TAR_TYPE, chunks: writeTar(entries, { hasCids: true }) }
-    return context.client.upload(addContent, { ...params, pinName: name, bases, source }, body)
+    return context.client.upload(addContent, { ...params, pinName: name, keep: keepOf(keep), bases, source }, body)
   })
   for await (const row of rows) if ('cid' in row) cid = row.cid
   onSummary?.({ changes: add.readings[0]!.changes(), leftOut: add.omitted.toJSON() })
@@ -42,22 +42,30 @@ export async function* diff(
   context: TreeContext,
   from: Side,
   to: Side,
-  rules: types.DiffOptions,
+  { at, ...rules }: types.DiffOptions,
 ): AsyncGenerator<DiffRow> {
-  const meant = (side: Side) => (typeof side === 'string' ? contentMeant(context.client, side) : side)
-  yield* diffTrees(context, await meant(from), await meant(to), rules)
+  const meant = (side: Side, version?: typeof at) =>
+    typeof side === 'string' ? versionMeant(context.client, side, version) : side
+  yield* diffTrees(context, await meant(from, at), await meant(to), rules)
 }
 
-export async function get(context: TreeContext, cid: string, target: string): Promise<void> {
-  const path = await contentMeant(context.client, cid)
+export async function get(
+  context: TreeContext,
+  cid: string,
+  target: string,
+  { at }: types.VersionOptions,
+): Promise<void> {
+  const path = await versionMeant(context.client, cid, at)
   const archive = context.client.bytes(getContent, { path, cids: true })
-  await getTree(context.keeper, archive, target, 'choose another place, or call update')
+  await getTree(context.keeper, archive, target, 'choose another place, or call updateCopy')
 }
 
-export async function update(context: TreeContext, cid: string, target: string, from?: string): Promise<Update> {
-  const [stored, earlier] = [
-    await contentMeant(context.client, cid),
-    from && (await contentMeant(context.client, from)),
-  ]
-  return updateTree(context, { stored, target, from: earlier })
+export async function update(
+  context: TreeContext,
+  cid: string,
+  target: string,
+  { at, from }: types.UpdateCopyOptions,
+): Promise<Update> {
+  const stored = await versionMeant(context.client, cid, at)
+  return updateTree(context, { stored, target, from: from && (await versionMeant(context.client, from)) })
 }

@@ -1,5 +1,6 @@
 import type { z } from 'zod'
-import type { GivenParams } from '../../../base/http/route.ts'
+import type { listNames, revertName } from '../../../files/names/routes.ts'
+import type { DocumentOf, GivenParams } from '../../../base/http/route.ts'
 import type { Changes, Rules } from '../../../files/trees/index.ts'
 import type { addContent, addPin } from '../../../files/pins/routes.ts'
 import type { inviteMember } from '../../../mesh/membership/routes.ts'
@@ -62,11 +63,31 @@ export interface EventOptions<Type extends EventType> extends CallOptions {
 /** Text, bytes, or a stream of them, such as that of `fs.createReadStream`. */
 export type FileData = string | Uint8Array | AsyncIterable<string | Uint8Array>
 
-export type AddFileOptions = Omit<GivenParams<typeof addContent>, 'name' | 'wrap' | 'pinName' | 'bases'> &
+export type AddFileOptions = Omit<GivenParams<typeof addContent>, 'name' | 'wrap' | 'pinName' | 'bases' | 'keep'> &
   CallOptions & {
-    /** The name of the pin, by which `cat` finds it too. */
+    /** The name of which the content becomes the next version. */
     name?: string | undefined
+    keep?: KeepRule | undefined
   }
+
+/** A number of versions such as 5, a time such as `'30d'`, or `'all'`. */
+export type KeepRule = number | string
+
+export interface VersionOptions extends CallOptions {
+  /** The number of a version. A `Date` or an ISO text means the version that was the newest then. */
+  at?: number | Date | string | undefined
+}
+
+export interface HistoryOptions extends CallOptions {
+  /** Lists only this many of the newest versions. */
+  limit?: number | undefined
+  /** Asks the holders for the copies of each version. */
+  copies?: boolean | undefined
+}
+
+export type NameRow = DocumentOf<typeof listNames>['entries'][number]
+export type NameChange = DocumentOf<typeof revertName>
+export type { VersionRow } from '../../../files/pins/name-routes.ts'
 
 /** A file or directory of this machine. */
 export interface LocalPath {
@@ -82,9 +103,9 @@ export interface AddPathOptions extends AddFileOptions, Rules {
   onSummary?: ((summary: { changes: Changes | undefined; leftOut: Record<string, string[]> }) => void) | undefined
 }
 
-export type DiffOptions = Rules & CallOptions
+export type DiffOptions = Rules & VersionOptions
 
-export interface UpdateCopyOptions extends CallOptions {
+export interface UpdateCopyOptions extends VersionOptions {
   /** The version that the copy has, if this user's `get` has not written it. */
   from?: string | undefined
 }
