@@ -137,7 +137,8 @@ export class Tenants {
   ): Promise<void> {
     const { content } = this.#node
     const ledger = this.#ledgerOf(cell)
-    const fetch = (await this.#node.load(sharedContent)).suppliedBy(from, cell)
+    const shared = await this.#node.load(sharedContent)
+    const fetch = shared.suppliedBy(from, cell)
     const lease = content.local.hold()
     const get: GetBlock = (block, ended) => lease.add(block).then(() => fetch(block, ended))
     try {
@@ -151,6 +152,8 @@ export class Tenants {
           isDone = await this.#accept(cell, { subject, cid, counted, addition, label })
         }
       })
+      // Otherwise the tenant's next version, however small, would pay for indexing this one.
+      void shared.catchUp()
     } catch (error) {
       lease.release()
       if (!/^E_(HOST_FULL|QUOTA|DISK_FULL)$/.test(codeOf(error))) throw error

@@ -73,17 +73,12 @@ export class Access {
     this.#unread = this.#node.cellState && pins(this.#node.cellState.tree)
   }
 
-  /**
-   * The store is never asked for the block, so a refusal is the same whether or not the block exists.
-   *
-   * @param options.isQuick - nothing is indexed for the answer, so false may be wrong
-   */
-  async mayServe(peerId: string, cid: CID, { isQuick = false } = {}): Promise<boolean> {
+  /** The store is never asked for the block, so a refusal is the same whether or not the block exists. */
+  async mayServe(peerId: string, cid: CID): Promise<boolean> {
     const reader = this.#node.membership.member(peerId)
     if (reader === undefined) return false
     const readsContent = READERS.includes(reader.role) && holds(this.#node.membership.limitOf(peerId), ['content.read'])
-    if (await this.#isInScope({ peerId, cell: reader.cell, role: reader.role, readsContent }, cid, isQuick)) return true
-    if (isQuick) return false
+    if (await this.#isInScope({ peerId, cell: reader.cell, role: reader.role, readsContent }, cid)) return true
     return this.#node.ifRunning(folderHome)?.mayFetch(reader, cid) ?? false
   }
 
@@ -91,7 +86,7 @@ export class Access {
     return this.#isInScope({ peerId: cell, cell, role: 'full', readsContent: true }, cid)
   }
 
-  async #isInScope(reader: Reader, cid: CID, isQuick = false): Promise<boolean> {
+  async #isInScope(reader: Reader, cid: CID): Promise<boolean> {
     const { peerId } = reader
     const last = this.#lastScopes.get(peerId)
     if (last !== undefined && this.#index.isKnownIn({ scope: last, cid }) && this.#isOpen(reader, last, cid))
@@ -104,9 +99,22 @@ export class Access {
         this.#lastScopes.set(peerId, scope)
         return true
       }
-      if (isComplete || isQuick) return false
-      await (this.#step ??= this.#advance().finally(() => (this.#step = undefined)))
+      if (isComplete) return false
+      await this.#nextStep()
     }
+  }
+
+  /** Indexes what is shared now, so that the next request does not pay for it. It reports no failure. */
+  async catchUp(): Promise<void> {
+    try {
+      while (this.#isBehind) await this.#nextStep()
+    } catch {
+      // The node is stopping, or the next request tries again.
+    }
+  }
+
+  #nextStep(): Promise<void> {
+    return (this.#step ??= this.#advance().finally(() => (this.#step = undefined)))
   }
 
   give(cell: string, cid: CID): Promise<void> {

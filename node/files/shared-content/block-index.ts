@@ -246,10 +246,7 @@ export class BlockIndex {
       for await (const [key, value] of this.#store.entries(rowsUnder(keyFrom(letter)))) {
         signal.throwIfAborted()
         const { parent, child } = linkIn(key, value)
-        if (isLeaf(child)) continue
-        const known = children.get(keyOf(parent.bytes))
-        if (known === undefined) children.set(keyOf(parent.bytes), [keyOf(child.bytes)])
-        else known.push(keyOf(child.bytes))
+        if (!isLeaf(child)) children.getOrInsert(keyOf(parent.bytes), []).push(keyOf(child.bytes))
       }
     for (const parent of reached) for (const child of children.get(parent) ?? []) reached.add(child)
     return reached

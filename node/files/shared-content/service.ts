@@ -34,6 +34,7 @@ export function create(node: NodeContext): RunningFeature<SharedContent> {
       share,
       mayServe: (peerId, cid) => access.mayServe(peerId, cid),
       isOpenTo: (cell, cid) => access.isOpenTo(cell, cid),
+      catchUp: () => access.catchUp(),
       give: (cell, cid) => access.give(cell, cid),
       lend: (reader, scopes, until) => access.lend(reader, scopes, until),
       suppliedBy: (peerId, cell) => suppliedBy(node, access, peerId, cell),
@@ -71,11 +72,8 @@ function suppliedBy(node: NodeContext, access: Access, peerId: string, cell: str
     }
   }
   return async (cid, signal) => {
-    if (isInline(cid) || (await access.mayServe(peerId, cid, { isQuick: true }))) return fromAnybody(cid, signal)
-    // Most blocks that are not here are new. Asking for them first spares a host the index of all that it keeps.
-    let bytes = (await content.has(cid)) ? undefined : await fromCell(cid, signal).catch(() => undefined)
-    if (bytes === undefined && (await access.mayServe(peerId, cid))) return fromAnybody(cid, signal)
-    bytes ??= await supply(cid, signal)
+    if (isInline(cid) || (await access.mayServe(peerId, cid))) return fromAnybody(cid, signal)
+    const bytes = await supply(cid, signal)
     await access.give(cell, cid)
     return bytes
   }

@@ -18,4 +18,6 @@ export interface SharedContent extends PinSharing {
    * here, because it could otherwise get private content by linking to it.
    */
   suppliedBy(peerId: string, cell: string): GetBlock
+  /** Indexes what is shared now, so that the next request does not pay for it. It never fails. */
+  catchUp(): Promise<void>
 }

@@ -7,7 +7,7 @@ import { markShared, release, releaseReads } from './index-transactions.ts'
 import type { Ledger } from './ledger.ts'
 import { isLeaf, linksOf } from './links.ts'
 import { pagesOfKeys } from './pages.ts'
-import { makePart, releaseReferences, type NewPart } from './parts.ts'
+import { makePart, partReads, releaseReferences, type NewPart } from './parts.ts'
 import * as rows from './records.ts'
 import type { PinStore } from './types.ts'
 
@@ -28,10 +28,13 @@ export async function fold(root: CID, linkless: ReadonlySet<string>, init: FoldI
   const rootKey = rows.referencesKey(root.bytes, 'part', rows.asV1(root).bytes)
   if (!(await init.sublevel.has(rootKey))) {
     for await (const parts of newParts(root, linkless, init))
-      await init.ledger.run(async (tx) => {
-        await markShared(tx, root.bytes)
-        for (const part of parts) await makePart(tx, root.bytes, part)
-      })
+      await init.ledger.run(
+        async (tx) => {
+          await markShared(tx, root.bytes)
+          for (const part of parts) await makePart(tx, root.bytes, part)
+        },
+        parts.flatMap((part) => partReads(root.bytes, part)),
+      )
     if (!(await init.sublevel.has(rootKey))) return
   }
   // What is left are references to blocks that a part of another pin, or an earlier fold, has too.

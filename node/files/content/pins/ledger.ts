@@ -125,7 +125,8 @@ class ReadAhead {
 
   async get(key: Uint8Array): Promise<Uint8Array | undefined> {
     const name = keyOf(key)
-    return this.#rows.has(name) ? this.#rows.get(name) : this.#sublevel.get(key)
+    if (!this.#rows.has(name)) this.#rows.set(name, await this.#sublevel.get(key))
+    return this.#rows.get(name)
   }
 }
 

@@ -70,6 +70,13 @@ export async function makePart(tx: Transaction, root: Uint8Array, { cid, links }
   tx.put(ownKey, rows.encodeReferences([referenceTo(cid, bytes, true)]))
 }
 
+/** What `makePart` reads for the leaves of a part, which are most of its reads. */
+export function partReads(root: Uint8Array, { links }: NewPart): Uint8Array[] {
+  return links.flatMap(({ cid: { multihash }, isPart }) =>
+    isPart ? [] : [rows.memberKey(root, multihash.bytes), rows.countKey(multihash.bytes)],
+  )
+}
+
 /** Takes the pin's own reference to a block or part, or a new one if an earlier part has taken that. */
 async function takeOver(tx: Transaction, root: Uint8Array, cid: CID, isPart: boolean): Promise<Reference> {
   const [ownKey, countKey] = isPart
@@ -98,7 +105,7 @@ async function countAgain(tx: Transaction, key: Uint8Array): Promise<number | un
  * @returns whether the row is gone
  */
 export async function releaseReferences(tx: Transaction, key: Uint8Array): Promise<boolean> {
-  const left = rows.decodeReferences(await tx.get(key))
+  const left = await readReferences(tx, key)
   for (let room = Math.max(MAX_STEP_LINKS, left.length); room > 0 && left.length > 0; room--) {
     const reference = left.pop()!
     if (reference.isPart) {
@@ -108,7 +115,7 @@ export async function releaseReferences(tx: Transaction, key: Uint8Array): Promi
         tx.put(rows.partCountKey(part), rows.encodeCount({ pins: pins - 1, bytes }))
         continue
       }
-      for (const link of rows.decodeReferences(await tx.get(rows.partKey(part)))) left.push(link)
+      for (const link of await readReferences(tx, rows.partKey(part))) left.push(link)
       tx.del(rows.partKey(part))
       tx.del(rows.partCountKey(part))
     }
@@ -117,4 +124,11 @@ export async function releaseReferences(tx: Transaction, key: Uint8Array): Promi
   if (left.length > 0) tx.put(key, rows.encodeReferences(left))
   else tx.del(key)
   return left.length === 0
+}
+
+/** Also reads the counts of their blocks at once, which costs less than one after the other. */
+async function readReferences(tx: Transaction, key: Uint8Array): Promise<Reference[]> {
+  const references = rows.decodeReferences(await tx.get(key))
+  await Promise.all(references.map((reference) => tx.get(rows.countKey(rows.multihashOf(reference)))))
+  return references
 }

@@ -172,11 +172,11 @@ async function writeBlock(
 
 /** Returns the links that are held already with all below them, if borrowing them saves rows. */
 async function findCommon(links: readonly CID[], { sublevel, limits, mayShare }: WalkInit): Promise<CID[]> {
-  const common: CID[] = []
-  const hasManyLeaves = links.filter(isLeaf).length >= Math.min(limits.sharedBlocks, MIN_BORROWED_LEAVES)
-  for (const link of links)
-    if ((hasManyLeaves || !isLeaf(link)) && (await sublevel.has(borrowableKey(link)))) common.push(link)
-  const isWorthIt = common.length >= Math.min(limits.sharedBlocks, MIN_BORROWED_LEAVES) || !common.every(isLeaf)
+  const enough = Math.min(limits.sharedBlocks, MIN_BORROWED_LEAVES)
+  const candidates = links.filter(isLeaf).length >= enough ? links : links.filter((link) => !isLeaf(link))
+  const areHeld = await Promise.all(candidates.map((link) => sublevel.has(borrowableKey(link))))
+  const common = candidates.filter((_, at) => areHeld[at])
+  const isWorthIt = common.length >= enough || !common.every(isLeaf)
   return isWorthIt && (await mayShare()) ? common : []
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect } from 'chai'
 import { afterTrial, beginTrial, endTrial, ownFormats } from '../../../../node/base/host/trial.ts'
-import { openDatabase, setVersion } from '../../../../node/base/storage/database.ts'
+import { openDatabase, setVersion, versionOnDemand } from '../../../../node/base/storage/database.ts'
 import { section } from '../../../../node/ops/update/config.ts'
 import { obstacleOf, packageAdvice, type InstallationFacts } from '../../../../node/ops/update/method.ts'
 import { membership, mesh } from '../../protocols/admission/fixtures.ts'
@@ -20,6 +20,27 @@ describe('a release on trial', () => {
     await endTrial()
     expect(onTrial).to.equal(newest - 1)
     expect(told()).to.equal(newest)
+  })
+
+  it('gives a database a version on demand only when it is confirmed', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'kairos-trial-'))
+    const open = (newestVersion: number) => openDatabase(join(directory, 'on-demand'), { onFatal() {}, newestVersion })
+    try {
+      beginTrial({ database: 1 })
+      const tried = await open(2)
+      expect(await versionOnDemand(tried, 2)()).to.equal(false)
+      await tried.close()
+      await (await open(1)).close()
+      const database = await open(2)
+      const mayWrite = versionOnDemand(database, 2)
+      await endTrial()
+      expect(await mayWrite()).to.equal(true)
+      await database.close()
+      expect((await open(1).catch((error) => error)).code).to.equal('E_DATA_VERSION')
+    } finally {
+      await endTrial()
+      await rm(directory, { recursive: true })
+    }
   })
 
   it('cannot raise the version of a database above what the replaced program reads, until it is confirmed', async () => {
