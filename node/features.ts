@@ -49,6 +49,8 @@ import { publicPeer } from './files/public-peer/feature.ts'
 import { quarantine } from './ops/quarantine/feature.ts'
 import { query } from './ops/query/feature.ts'
 import { read } from './files/read/feature.ts'
+import { du } from './files/du/feature.ts'
+import { verify } from './files/verify/feature.ts'
 import { readings } from './sensing/readings/feature.ts'
 import { recover } from './ops/recover/feature.ts'
 import { registers } from './state/registers/feature.ts'
@@ -89,6 +91,8 @@ export const CORE: readonly Feature[] = [
   content,
   pins,
   read,
+  du,
+  verify,
   names,
   shares,
   sharedContent,

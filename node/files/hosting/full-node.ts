@@ -100,6 +100,7 @@ function hostingOf({ node, state, host, pinCopies }: Parts, reconciler: CopyReco
       if (isWanted(`${subject}/${cell}`)) await reconciler.change(`${subject}/${cell}`, 'end')
     },
     place: (cid, hosts, signal) => pinCopies.place(cid, hosts, signal),
+    look: async (cid, cell, signal) => void (await pinCopies.look(cell, cid, signal)),
     want: (cid, hosts) => pinCopies.want(cid, hosts),
     copies: async (subjects) => Object.fromEntries(subjects.map((subject) => [subject, copiesOf(state.tree, subject)])),
     find: (key, signal) => findHeads(node, key, host.find(key), signal),

@@ -140,14 +140,14 @@ export class PinCopies {
     const key = `${subject}/${host}`
     if (copies.get(this.#state.tree, key)?.isWanted === true) {
       if (isFolder(subject)) return undefined
-      if (this.#isPinned(subject, host)) return this.#look(host, subject, signal)
+      if (this.#isPinned(subject, host)) return this.look(host, subject, signal)
       await this.#reconciler.change(key, 'end')
     }
     await this.#reconciler.release(host, subject, signal)
     return undefined
   }
 
-  #look(host: string, cid: string, signal: AbortSignal): Promise<Report | undefined> {
+  look(host: string, cid: string, signal: AbortSignal): Promise<Report | undefined> {
     const label = sharedNameOf(this.#state.tree, cid, host)
     return this.#reconciler.visit(host, { subject: cid, roots: [cid], label }, signal)
   }
@@ -191,7 +191,7 @@ export class PinCopies {
     })
     await this.#checkLinks(cid, host, signal)
     await this.want(cid, [host])
-    const report = await this.#look(host, cid, signal)
+    const report = await this.look(host, cid, signal)
     if (report?.state === 'full')
       throw new CodedError('E_HOST_FULL', `${cid} is pinned in this cell only: ${report.message}`, {
         hint: `the copy is made when ${host} allows more space; \`kairos pin add ${cid} --without ${host}\` cancels the copy`,

@@ -29,6 +29,7 @@ function onLightNode(node: NodeContext): RunningFeature<Hosting> {
       keep: refuse,
       release: refuse,
       want: refuse,
+      look: refuse,
       place: async (cid, hosts, signal) => void (await askHost(node, cell, placeCopies, { cid, ...hosts }, signal)),
       async copies(subjects, signal) {
         const copies = await askHost(node, cell, listCopies, { subjects }, signal)

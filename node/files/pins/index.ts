@@ -93,7 +93,7 @@ export { allNamesOf } from './marks/name-text.ts'
 export { grantsOn, rootsChangedBy, type Grant } from './marks/grants.ts'
 export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'
-export { ALSO_KEPT_FOR, KEPT_FOR, withoutKey } from './marks/marks.ts'
+export { ALSO_KEPT_FOR, isEpochPin, KEPT_FOR, withoutKey } from './marks/marks.ts'
 export { atArgument, atFlag, contentMeant, contentToRead } from './meant.ts'
 export {
   aboutName,
@@ -132,6 +132,7 @@ export {
   removePin,
   showPinStatus,
   updatePin,
+  verifyPin,
   exportPins,
   importPins,
 } from './routes.ts'

@@ -29,6 +29,8 @@ export interface PinHosting {
   place(cid: string, hosts: { add: readonly string[]; end: readonly string[] }, signal: AbortSignal): Promise<void>
   /** Records copies of a pin that these hosts may read anyway. The leader makes them, and asks again after a refusal. */
   want(cid: string, hosts: readonly string[]): Promise<void>
+  /** Asks a host about its copy now, sends it again if it is gone, and records the outcome. */
+  look(cid: string, host: string, signal: AbortSignal): Promise<void>
 }
 
 export interface PinSharing {

@@ -76,6 +76,10 @@ describe('the library of a node', () => {
     expect(await south.pin(large, { wait: true, name: 'large' })).to.include({ cid: large, name: 'large' })
     expect(await south.cat(large)).to.have.length(5 * 2 ** 20)
     for await (const _ of south.cat(large)) break
+    const copies = await south.verifyCopies('large')
+    expect(copies.map(({ state, blocks }) => `${state} ${blocks}`)).to.deep.equal(['whole 6', 'whole 6'])
+    expect((await south.du('large')).ownBytes).to.be.within(5 * 2 ** 20, 5 * 2 ** 20 + 1000)
+    expect((await south.du()).entries[0]).to.include({ name: 'large', cid: large })
     await south.unpin('large')
     expect(await south.cat(await south.add(''))).to.have.length(0)
     expect(await catchCode(() => north.add({} as never))).to.equal('E_INVALID_INPUT')

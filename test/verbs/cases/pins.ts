@@ -10,6 +10,7 @@ export const CASES: Cases = {
   'pin status': { args: pinned, says: /pinned/, has: 'copies' },
   'pin recover': { args: pinned, says: /recover|again|nothing/m, has: 'recovered' },
   'pin verify': { args: pinned, says: /block/m, has: 'blocks' },
+  du: { args: async (s) => (await pinned(s), []), says: /^total/m, has: 'ownBytes' },
   'pin plan': { says: /cop|nothing/m, has: 'moves' },
   'state export': { args: async (s) => (await pinned(s), ['-o', '-']), says: /"cid"/, has: 'cid' },
   'state import': { args: async (s) => [await s.file(`${await s.content()}\n`)], says: /1 imported/, has: 'imported' },

@@ -6,6 +6,9 @@ import type { Client } from '../../../base/cli/client.ts'
 import type { NodeContext, Operations } from '../../../base/host/node-context.ts'
 import { BYTES_TYPE } from '../../../base/http/route.ts'
 import { listDirectory, readContent } from '../../../files/content/routes.ts'
+import type { UsageEntry, UsageTotal } from '../../../files/du/routes.ts'
+import { usageRows } from '../../../files/du/usage.ts'
+import { verifyCopies, type CopyCheck } from '../../../files/verify/routes.ts'
 import { keepVersions, listNames, removeName, revertName } from '../../../files/names/routes.ts'
 import { contentMeant, showNameHistory } from '../../../files/pins/index.ts'
 import { addContent, addPin, getPin, removePin } from '../../../files/pins/routes.ts'
@@ -319,6 +322,23 @@ export class KairosNode implements AsyncDisposable {
   async #onTrees<T>(options: CallOptions, work: (trees: Trees, context: TreeContext) => Promise<T>): Promise<T> {
     const trees = await import('./trees.ts')
     return work(trees, trees.contextOf(this.#client(options), this.#node.local.paths.root, this.#untilStop(options)))
+  }
+
+  /** Says what takes the room on this node and what dropping it would free, as `kairos du` does. */
+  async du(
+    name?: string,
+    { signal, limit }: { limit?: number } & CallOptions = {},
+  ): Promise<Omit<UsageTotal, 'type'> & { entries: UsageEntry[] }> {
+    const rows = await arrayOf(usageRows(this.#client({ signal }), name, limit))
+    const { type: _, ...total } = rows.at(-1) as UsageTotal
+    return { ...total, entries: rows.filter((row) => row.type === 'entry') }
+  }
+
+  /** Has every holder of a pin, also at other operators, hash its copy and repair it. @returns one result for each copy */
+  async verifyCopies(cid: string, options?: CallOptions): Promise<CopyCheck[]> {
+    const client = this.#client(options)
+    const rows = await arrayOf(client.rows(verifyCopies, { path: await contentMeant(client, cid) }))
+    return rows.filter(({ state }) => state !== 'checking')
   }
 
   /** Asks the nodes about a topic of `kairos query`, such as `status`, `host` or `pins`. */

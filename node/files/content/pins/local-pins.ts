@@ -200,8 +200,8 @@ class PinIndex implements LocalPins {
     for await (const page of blocksOfPin(this.#sublevel, cid, signal)) yield page.map(cidOfBlock)
   }
 
-  measure(roots: readonly CID[], signal: AbortSignal): Promise<{ bytes: number; ownBytes: number }> {
-    return this.#sharing.measure(roots, signal)
+  measure(roots: readonly CID[], signal: AbortSignal, going = roots): Promise<{ bytes: number; ownBytes: number }> {
+    return this.#sharing.measure(roots, signal, going)
   }
 
   storedBelow(root: CID, signal: AbortSignal): AsyncIterable<CID> {

@@ -97,12 +97,15 @@ export async function blocksAfter(sublevel: Sublevel, root: CID, after: Uint8Arr
 /** Works out in memory what the end of some pins would do to the counts. It costs as much as they alone hold. */
 export class Release {
   readonly #sublevel: Sublevel
+  readonly #remembersAll: boolean
   /** The references that would end, by the key of their count. */
   readonly #ended = new Map<string, number>()
   /** The bytes that would be left to gc. */
   freedBytes = 0
 
-  constructor(sublevel: Sublevel) {
+  /** @param options.remembersAll - `endedAt` needs it; otherwise a block with one reference takes no memory */
+  constructor(sublevel: Sublevel, { remembersAll = false } = {}) {
+    this.#remembersAll = remembersAll
     this.#sublevel = sublevel
   }
 
@@ -144,7 +147,7 @@ export class Release {
     if (row === undefined) return undefined
     const { pins, bytes } = rows.decodeCount(row)
     const ended = (this.#ended.get(keyOf(key)) ?? 0) + 1
-    this.#ended.set(keyOf(key), ended)
+    if (pins > 1 || this.#remembersAll) this.#ended.set(keyOf(key), ended)
     return ended === pins ? bytes : undefined
   }
 }

@@ -84,7 +84,7 @@ export class Sharing {
     let own: { folds: number; release: Promise<Release> } | undefined
     const measure = async (): Promise<Release> => {
       await this.#folds.get(keyOf(root.bytes))?.catch(() => undefined)
-      const release = new Release(sublevel)
+      const release = new Release(sublevel, { remembersAll: true })
       await release.addReferences(root, NEVER)
       return release
     }
@@ -102,19 +102,25 @@ export class Sharing {
     }
   }
 
-  async measure(roots: readonly CID[], signal: AbortSignal): Promise<{ bytes: number; ownBytes: number }> {
+  async measure(
+    roots: readonly CID[],
+    signal: AbortSignal,
+    going: readonly CID[],
+  ): Promise<{ bytes: number; ownBytes: number }> {
     const { sublevel } = this.#init
     const [release, union] = [new Release(sublevel), { seen: new Set<string>(), opened: new Set<string>() }]
     let bytes = 0
     for (const root of roots) {
       const record = await recordOf(sublevel, root.bytes)
       if (record === undefined) continue
-      await release.addMembers(root, signal)
-      if (record.isShared) await release.addReferences(root, signal)
       if (roots.length === 1 && (record.state === 'pinned' || !record.isShared)) bytes = record.bytes
       else
         for await (const page of blocksOfPin(sublevel, root, signal, union))
           for (const block of page) bytes += block.bytes ?? (await sizeOf(sublevel, block))
+    }
+    for (const root of going) {
+      await release.addMembers(root, signal)
+      if ((await recordOf(sublevel, root.bytes))?.isShared) await release.addReferences(root, signal)
     }
     return { bytes, ownBytes: release.freedBytes }
   }

@@ -128,8 +128,12 @@ export interface LocalPins {
   blocksOf(cid: CID, page: { after?: Uint8Array; limit: number }): Promise<CID[]>
   /** Yields each block of a pin once, in pages and in no order. */
   allBlocksOf(cid: CID, signal?: AbortSignal): AsyncIterable<CID[]>
-  /** Returns the bytes of the distinct blocks of some pins, and of those among them that no other pin holds. */
-  measure(roots: readonly CID[], signal: AbortSignal): Promise<{ bytes: number; ownBytes: number }>
+  /** Returns the bytes of the distinct blocks of some pins, and those that unpinning them, or only `going`, would leave to gc. */
+  measure(
+    roots: readonly CID[],
+    signal: AbortSignal,
+    going?: readonly CID[],
+  ): Promise<{ bytes: number; ownBytes: number }>
   /** Yields the blocks of a DAG that are in the store and can be reached from its root. Nothing is fetched. */
   storedBelow(root: CID, signal: AbortSignal): AsyncIterable<CID>
   /** Whether a pin holds the block. */

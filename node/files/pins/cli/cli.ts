@@ -35,7 +35,6 @@ import { createClient, type Client } from '../../../base/cli/client.ts'
 import { advise, noteCut, widthOf, type Io } from '../../../base/cli/io.ts'
 import { pinText, pinsText, remainingText, statusText, planText } from '../text.ts'
 import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, type WaitFlags } from './cli-flags.ts'
-import { registerVerify } from './cli-verify.ts'
 import { showWaiting } from './cli-waiting.ts'
 import { contentPath, isNamed } from '../../../../protocols/shared/content-path.ts'
 import { followName, unfollowName } from '../follow-routes.ts'
@@ -61,7 +60,6 @@ export const register: Register = (program, io) => {
     registerLs,
     registerStatus,
     registerRecover,
-    registerVerify,
     registerPlan,
   ])
     registerOne(pin, io)

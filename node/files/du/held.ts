@@ -1,0 +1,61 @@
+import { CID } from 'multiformats/cid'
+import { isMemoryPin, pinOf } from '../../../consensus/cell-state/index.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { claimDocumentOf, claimsOn, fileNameIn, isEpochPin, type PinDocument } from '../pins/index.ts'
+
+const PAGE = 1000
+
+/** Something for which pins are kept. */
+export interface Holder {
+  kind: string
+  name: string
+}
+
+/** A pin of this node's store, with all that it is kept for. A holder of the kind `pin` has only this pin. */
+export interface HeldPin {
+  cid: CID
+  holders: Holder[]
+}
+
+interface Described extends Pick<PinDocument, 'name' | 'metadata'> {
+  claims?: readonly { kind: string; id?: string }[]
+}
+
+/** Yields the pins that this node holds. It needs no quorum, and asks no other node. */
+export async function* heldPins(node: NodeContext, signal: AbortSignal): AsyncGenerator<HeldPin> {
+  const describe = await describerOf(node, signal)
+  for (let after: string | undefined; ; signal.throwIfAborted()) {
+    const page = await node.content.local.list({ limit: PAGE, ...(after !== undefined && { after }) })
+    for (const { cid } of page) yield { cid: CID.parse(cid), holders: holdersOf(describe(cid)) }
+    if (page.length < PAGE) return
+    after = page.at(-1)!.cid
+  }
+}
+
+async function describerOf({ cellState, operations }: NodeContext, signal: AbortSignal) {
+  if (cellState !== undefined) {
+    return (cid: string): Described | undefined => {
+      const pin = pinOf(cellState.tree, cid)
+      return pin && { ...pin, claims: claimsOn(cellState.tree, pin).map(claimDocumentOf) }
+    }
+  }
+  const own = new Map<string, Described>()
+  for (let after: string | null | undefined; after !== null;) {
+    const page = await operations.pins.list({ local: true }, { limit: PAGE, ...(after && { after }) }, signal)
+    for (const pin of page.pins) own.set(pin.cid, pin)
+    after = page.next
+  }
+  return (cid: string): Described | undefined => own.get(cid)
+}
+
+function holdersOf(pin: Described | undefined): Holder[] {
+  const holders = (pin?.claims ?? [{ kind: 'owner' }]).map(({ kind, id = '' }): Holder => {
+    if (kind === 'host') return { kind: 'tenant', name: id.split('/')[0]! }
+    if (kind !== 'owner') return { kind, name: id }
+    if (isEpochPin(pin) || isMemoryPin(pin)) return { kind: isEpochPin(pin) ? 'epochs' : 'memory', name: '' }
+    return { kind: 'pin', name: pin === undefined ? '' : pin.name || (fileNameIn(pin.metadata).fileName ?? '') }
+  })
+  return [...new Map(holders.map((holder) => [keyOfHolder(holder), holder])).values()]
+}
+
+export const keyOfHolder = ({ kind, name }: Holder): string => `${kind} ${name}`
