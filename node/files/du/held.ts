@@ -1,7 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { isMemoryPin, pinOf } from '../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { claimDocumentOf, claimsOn, fileNameIn, isEpochPin, type PinDocument } from '../pins/index.ts'
+import { claimDocumentOf, claimsOn, isEpochPin, namesOn, splitFileName, type PinDocument } from '../pins/index.ts'
 
 const PAGE = 1000
 
@@ -17,7 +17,7 @@ export interface HeldPin {
   holders: Holder[]
 }
 
-interface Described extends Pick<PinDocument, 'name' | 'metadata'> {
+interface Described extends Pick<PinDocument, 'name' | 'metadata' | 'fileName' | 'added'> {
   claims?: readonly { kind: string; id?: string }[]
 }
 
@@ -36,7 +36,12 @@ async function describerOf({ cellState, operations }: NodeContext, signal: Abort
   if (cellState !== undefined) {
     return (cid: string): Described | undefined => {
       const pin = pinOf(cellState.tree, cid)
-      return pin && { ...pin, claims: claimsOn(cellState.tree, pin).map(claimDocumentOf) }
+      if (pin === undefined) return undefined
+      const claims = claimsOn(cellState.tree, pin).map(claimDocumentOf)
+      // All versions with this content share one claim.
+      const names = Array.from(namesOn(cellState.tree, cid), ({ name }) => ({ kind: 'name', id: name }))
+      const others = claims.filter(({ kind }) => kind !== 'versions')
+      return { name: pin.name, ...splitFileName(pin.metadata), claims: [...others, ...names] }
     }
   }
   const own = new Map<string, Described>()
@@ -49,11 +54,13 @@ async function describerOf({ cellState, operations }: NodeContext, signal: Abort
 }
 
 function holdersOf(pin: Described | undefined): Holder[] {
-  const holders = (pin?.claims ?? [{ kind: 'owner' }]).map(({ kind, id = '' }): Holder => {
+  const holders = (pin?.claims ?? [{ kind: 'owner' }]).flatMap(({ kind, id = '' }): Holder | Holder[] => {
     if (kind === 'host') return { kind: 'tenant', name: id.split('/')[0]! }
     if (kind !== 'owner') return { kind, name: id }
     if (isEpochPin(pin) || isMemoryPin(pin)) return { kind: isEpochPin(pin) ? 'epochs' : 'memory', name: '' }
-    return { kind: 'pin', name: pin === undefined ? '' : pin.name || (fileNameIn(pin.metadata).fileName ?? '') }
+    // Outside a cell, and until a cell knows versions, a pin notes the names under which it was added.
+    const names = Object.keys(pin?.added ?? {}).concat(pin?.fileName ?? [])
+    return names.length > 0 ? names.map((name) => ({ kind: 'name', name })) : { kind: 'pin', name: pin?.name ?? '' }
   })
   return [...new Map(holders.map((holder) => [keyOfHolder(holder), holder])).values()]
 }

@@ -121,7 +121,7 @@ describe('a data set with versions, in a cell of two and at a keeper', () => {
     const [file, first] = [mesh.stage.path('Été notes'), randomBytes(LARGE)]
     for (const bytes of [first, randomBytes(LARGE), first]) {
       await writeFile(file, bytes)
-      await did('alpha', 'add', file, '--replication', '2', '--wait')
+      await did('alpha', 'add', file, '--wait')
     }
     const { entries, total } = await du('alpha', '@Été notes'.normalize('NFD'))
     expect(entries.map(({ number, ownBytes }) => [number, ownBytes])).to.deep.equal([
