@@ -94,3 +94,8 @@ export async function dropReferences(root: Uint8Array, init: FoldInit, kept?: Ui
     }
   }
 }
+
+export async function dropWanted(root: Uint8Array, init: FoldInit): Promise<void> {
+  for await (const keys of pagesOfKeys(init.sublevel, rows.wantedOf(root), init.signal))
+    await init.ledger.run(async (tx) => keys.forEach((key) => tx.del(key)))
+}

@@ -13,7 +13,7 @@ import { Ledger, type Transaction } from './ledger.ts'
 import { checkRoot, isLeaf } from './links.ts'
 import { LostBlockScan } from './lost-block-scan.ts'
 import { beginAfter, keysOf, pagesOfKeys } from './pages.ts'
-import { dropMembers, dropReferences } from './fold.ts'
+import { dropMembers, dropReferences, dropWanted } from './fold.ts'
 import { blocksAfter, blocksOfPin, cidOfBlock, recordOf } from './reach.ts'
 import { Sharing } from './sharing.ts'
 import { describeLoss, findLacking, recheckPin, type RecheckInit } from './recheck.ts'
@@ -445,7 +445,7 @@ class PinIndex implements LocalPins {
     const init = { ...this.#parts, store: this.#store, signal: this.#closing }
     this.#dropping++
     if (isShared) await this.#sharing.awaitSuccessors(this.#closing)
-    await this.#dropWanted(root)
+    await dropWanted(root, init)
     await dropMembers(root, init)
     await dropReferences(root, init)
     await this.#ledger.run(async (tx) => tx.del(rows.leavingKey(root)))
@@ -456,16 +456,10 @@ class PinIndex implements LocalPins {
   /** Makes a pin of mode direct what it is: its root alone, with no link taken. */
   async #dropBelow(cid: CID): Promise<void> {
     const init = { ...this.#parts, store: this.#store, signal: this.#closing }
-    await this.#dropWanted(cid.bytes)
+    await dropWanted(cid.bytes, init)
     await dropMembers(cid.bytes, init, cid.multihash.bytes)
     await dropReferences(cid.bytes, init)
     await this.#ledger.run((tx) => steps.keepBare(tx, cid))
-  }
-
-  async #dropWanted(root: Uint8Array): Promise<void> {
-    for await (const keys of pagesOfKeys(this.#sublevel, rows.wantedOf(root), this.#closing)) {
-      await this.#ledger.run(async (tx) => keys.forEach((key) => tx.del(key)))
-    }
   }
 
   async *#allBlocks(): AsyncGenerator<CID[]> {
