@@ -143,6 +143,27 @@ describe('files on the page (short)', function () {
     assert.equal(await stage.did('one', ['cat', 'Bulk Invoice 7.txt']), 'the same bytes')
   })
 
+  it('are one row for all their versions, which are listed below it and dropped one by one or together', async () => {
+    for (const input of ['first', 'second', 'third'])
+      await stage.did('one', ['add', '-', '--name', 'diary.txt'], { input })
+    await button('3 versions of diary.txt').click()
+    assert.equal(await looking.page.getByRole('link', { name: 'diary.txt', exact: true }).count(), 1)
+    await link('Version 3').waitFor()
+    await looking.inspect('files-versions', ['phone', 'laptop'])
+    await link('Version 1').click()
+    await looking.page.locator('content-view').getByText('first').waitFor()
+    await looking.confirm(button('Unpin…'))
+    await button('2 versions of diary.txt').waitFor()
+    assert.equal(await stage.did('one', ['cat', 'diary.txt~1']), 'second')
+    await closeResults()
+    await button('Unpin diary.txt').click()
+    await sees('diary.txt is removed with all its 2 versions')
+    await button('Unpin').click()
+    await link('diary.txt').waitFor({ state: 'detached' })
+    assert.doesNotMatch(await pins(), /diary/)
+    await closeResults()
+  })
+
   it('are pinned as a directory, and found by any part of their names', async () => {
     const numbers = Array.from({ length: 8 }, (_, k) => `${k}.txt`)
     await drop(pinned(), 'without encryption', 'tree', 'paper.pdf', 'input.txt', ...numbers)

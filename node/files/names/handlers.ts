@@ -74,7 +74,8 @@ function listing(route: typeof routes, parts: NameParts): Handler {
     if (params.stale !== true) await cell.read()
     const start = params.start && usualName(params.start)
     const { found, next } = await own.page({ ...params, start }, (kind, name) => mayRead(caller, kind, name), signal)
-    const entries = found.map((history) => entryOf(parts, history))
+    const listed = found.map((history) => entryOf(parts, history))
+    const entries = params.copies ? await (await import('./shared-names.ts')).withTotals(node, listed, signal) : listed
     if (params.sharing !== true) return { entries, next, names: authorsOf(node, entries) }
     const { sharedBy, withTotal } = await import('./shared-names.ts')
     const isShared = ({ name, kind }: (typeof entries)[0]): boolean =>

@@ -58,6 +58,7 @@ export const listNames = defineRoute({
     start: z.string().max(300).exactOptional().describe('Only names with this prefix'),
     limit: z.number().int().min(1).max(1000).default(100).describe('How many, up to 1000'),
     after: z.string().min(1).max(300).exactOptional().describe('Continue after this name'),
+    copies: z.boolean().exactOptional().describe('Ask the holders for the copies of each newest version'),
     sharing: z.boolean().exactOptional().describe('Count the copies of shared names, and list what other cells share'),
     stale,
   }),

@@ -25,7 +25,9 @@ export const nameRow = z
     ...listedVersion.shape,
     ipns: z.string().nullable().describe('The IPNS name under which it is published'),
     follows: follows.nullable(),
-    total: copyTotal.exactOptional().describe('With `sharing`: the copies of a shared name, in all cells'),
+    total: copyTotal
+      .exactOptional()
+      .describe('With `copies`, or with `sharing` for a shared name: its copies in all cells'),
   })
   .meta({ id: 'NameRow' })
 

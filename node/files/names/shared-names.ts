@@ -31,11 +31,11 @@ export async function withTotal<Row extends { cid: string }>(
 }
 
 /** Versions with the same bytes have the same copies, so their holders are asked once. */
-export async function withTotals(
+export async function withTotals<Row extends VersionRow>(
   node: NodeContext,
-  rows: readonly VersionRow[],
+  rows: readonly Row[],
   signal: AbortSignal,
-): Promise<VersionRow[]> {
+): Promise<Row[]> {
   const [left, totals] = [[...new Set(rows.map(({ cid }) => cid))], new Map<string, Pick<VersionRow, 'total'>>()]
   while (left.length > 0)
     for (const { cid, ...total } of await Promise.all(

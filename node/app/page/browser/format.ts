@@ -58,3 +58,7 @@ export function duration(seconds: number): string {
   if (seconds < 5400) return t('{0} min', Math.round(seconds / 60))
   return seconds < 129_600 ? `${Math.round(seconds / 3600)} h` : t('{0} days', Math.round(seconds / 86_400))
 }
+
+const exact = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'medium' })
+/** With seconds, because several versions may be from one minute. */
+export const exactDate = (when: string): string => exact.format(new Date(when))

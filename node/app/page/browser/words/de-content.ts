@@ -124,6 +124,16 @@ export const deContent = {
   'The name {0} is removed. The same content stays pinned as {1}.':
     'Der Name {0} wird entfernt. Derselbe Inhalt bleibt als {1} gepinnt.',
   'Every node may then delete its copy of {0}.': 'Jeder Knoten darf dann seine Kopie von {0} löschen.',
+  '{0} is removed with all its {1} versions, and every node may then delete its copies.':
+    '{0} wird mit allen {1} Versionen entfernt. Jeder Knoten darf dann seine Kopien löschen.',
+  'This earlier version of {0} is dropped. The newest one stays.':
+    'Diese frühere Version von {0} wird verworfen. Die neueste bleibt.',
+  'The earlier version of {0} is dropped.': 'Die frühere Version von {0} ist verworfen.',
+  '{0} versions': '{0} Versionen',
+  '{0} versions of {1}': '{0} Versionen von {1}',
+  'Version {0}': 'Version {0}',
+  'Copies: {0} of {1}': 'Kopien: {0} von {1}',
+  'These are the newest {0}.': 'Das sind die neuesten {0}.',
   '{0} is unpinned.': '{0} ist nicht mehr gepinnt.',
   '{0} stays pinned, because it is kept for: {1}.': '{0} bleibt gepinnt, denn es wird gehalten für: {1}.',
   'Unpin {0}': '{0} nicht mehr halten',

@@ -1,8 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { repeat } from 'lit/directives/repeat.js'
-import { totalOf } from '../../../../../files/pins/copies/total-text.ts'
-import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
-import { bytes, date } from '../../format.ts'
+import { bytes, count, date } from '../../format.ts'
 import { icon } from '../../icons.ts'
 import { Room } from '../../room.ts'
 import { locale, t } from '../../words.ts'
@@ -10,6 +8,7 @@ import { KIND_WORDS } from './kind-words.ts'
 import { downloadOf, isDirectory, type Entry } from './listing.ts'
 import { hrefOf } from './places.ts'
 import { isOwned, keepersOf } from './removal.ts'
+import './versions.ts'
 
 const PAGE = 100
 const MIN_FILTERED = 10
@@ -23,10 +22,6 @@ const COLUMNS = {
   time: [t('Date'), 'wide', (a, b) => (b.time ?? '').localeCompare(a.time ?? '')],
 } satisfies Record<string, [title: string, classes: string, compare: (a: Entry, b: Entry) => number]>
 type Column = keyof typeof COLUMNS
-
-const exact = new Intl.DateTimeFormat(locale, { dateStyle: 'medium', timeStyle: 'medium' })
-/** With seconds, because several versions may be from one minute. */
-export const exactDate = (when: string): string => exact.format(new Date(when))
 
 /** One line about an entry. */
 export function factsOf({ kind, size, time }: Pick<Entry, 'kind' | 'size' | 'time'>): string {
@@ -49,13 +44,15 @@ class FileList extends Room {
   #by: Column = 'name'
   #direction = 1
   #shown = PAGE
+  /** The names whose versions are shown. */
+  readonly #opened = new Set<string>()
 
   override render(): TemplateResult {
     const compare = COLUMNS[this.#by][2]
     const sorted = this.entries.toSorted(
       (a, b) => Number(isDirectory(b)) - Number(isDirectory(a)) || this.#direction * compare(a, b),
     )
-    const hasCopies = sorted.some(({ status }) => status !== undefined)
+    const hasCopies = sorted.some(({ copies }) => copies !== undefined)
     return html`<table class="files">
         <thead>
           <tr>
@@ -69,7 +66,8 @@ class FileList extends Room {
           ${repeat(
             sorted.slice(0, this.#shown),
             ({ place }) => hrefOf(place),
-            (entry) => this.#row(entry, hasCopies),
+            (entry) =>
+              html`${this.#row(entry, hasCopies)}${this.#versions(entry, 5 + Number(hasCopies) + Number(this.canRemove === true))}`,
           )}
         </tbody>
       </table>
@@ -91,8 +89,8 @@ class FileList extends Room {
   }
 
   #row(entry: Entry, hasCopies: boolean): TemplateResult {
-    const { place, name, kind, size, time, status, pin } = entry
-    const keepers = pin && keepersOf(pin)
+    const { place, name, kind, size, time, copies, pin, named } = entry
+    const keepers = keepersOf(pin ?? { expires: named?.expires ?? null })
     const download = downloadOf(entry)
     const label = t('Download {0}', name)
     const isReadable = size !== null && kind !== 'link' && (place.source === 'pin' || this.canChange)
@@ -104,13 +102,14 @@ class FileList extends Room {
             <a href=${hrefOf(place)}><bdi>${name}</bdi></a>
             <p class="quiet narrow">${factsOf(entry)}</p>
             ${keepers ? html`<p class="quiet">${keepers}</p>` : nothing}
+            ${named && named.count > 1 ? this.#toggle(name, named.count) : nothing}
           </div>
         </div>
       </th>
       <td class="wide">${KIND_WORDS[kind]}</td>
       <td class="wide number">${size === null ? '' : bytes(size)}</td>
       <td class="wide">${time === null ? '' : date(time)}</td>
-      ${hasCopies ? html`<td>${status && this.#copies(status, entry)}</td>` : nothing}
+      ${hasCopies ? html`<td>${copies && this.#copies(copies, entry)}</td>` : nothing}
       <td class="action">
         ${isReadable ? html`<a href=${download.href} download=${download.name} aria-label=${label} title=${label}>${icon('download')}</a>` : nothing}
       </td>
@@ -118,17 +117,40 @@ class FileList extends Room {
     </tr>`
   }
 
+  #toggle(name: string, versions: number): TemplateResult {
+    const toggle = (): void => {
+      if (!this.#opened.delete(name)) this.#opened.add(name)
+      this.requestUpdate()
+    }
+    return html`<p>
+      <button
+        class="link"
+        aria-label=${t('{0} versions of {1}', count(versions), name)}
+        aria-expanded=${this.#opened.has(name)}
+        @click=${toggle}
+      >
+        ${t('{0} versions', count(versions))}
+      </button>
+    </p>`
+  }
+
+  #versions({ name, named }: Entry, columns: number): TemplateResult | typeof nothing {
+    if (named === undefined || named.count < 2 || !this.#opened.has(name)) return nothing
+    return html`<tr class="below">
+      <td colspan=${columns}><name-versions .name=${name}></name-versions></td>
+    </tr>`
+  }
+
   #remove(entry: Entry): TemplateResult | typeof nothing {
-    const { pin, place, name } = entry
-    if (pin === undefined ? place.source === 'pin' || isDirectory(entry) : !isOwned(pin)) return nothing
-    const label = pin === undefined ? t('Delete {0}', name) : t('Unpin {0}', name)
+    const { pin, named, place, name } = entry
+    const isRemovable = place.source === 'folder' ? !isDirectory(entry) : pin ? isOwned(pin) : named?.isSet === false
+    if (!isRemovable) return nothing
+    const label = place.source === 'folder' ? t('Delete {0}', name) : t('Unpin {0}', name)
     const remove = () => this.dispatchEvent(new CustomEvent('remove', { detail: entry, bubbles: true }))
     return html`<button class="link" aria-label=${label} title=${label} @click=${remove}>${icon('trash')}</button>`
   }
 
-  #copies(status: PinStatusDocument, entry: Entry): TemplateResult {
-    const [{ copies }, { held, planned, at }] = [status, totalOf(status)]
-    const hasFailed = copies.some(({ status }) => status.endsWith('_error'))
+  #copies({ held, planned, at, hasFailed }: NonNullable<Entry['copies']>, entry: Entry): TemplateResult {
     const tone = held === planned ? 'good' : hasFailed ? 'bad' : 'watch'
     const text = t('{0} of {1}', held, planned)
     return html`<button

@@ -3,15 +3,14 @@ import { BoundedMap } from '../../../../../../protocols/shared/bounded.ts'
 import type { listDirectory, statContent } from '../../../../../files/content/routes.ts'
 import type { StatDocument } from '../../../../../files/content/schemas.ts'
 import type { listFolderFiles } from '../../../../../files/folders/device/routes.ts'
-import type { getPin, listPins, listPinStatuses, showPinStatus } from '../../../../../files/pins/routes.ts'
+import type { getPin } from '../../../../../files/pins/routes.ts'
+import type { CopyTotal } from '../../../../../files/pins/hosted-copies.ts'
 import { allNamesOf } from '../../../../../files/pins/marks/name-text.ts'
-import type { PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
+import type { PinDocument } from '../../../../../files/pins/schemas.ts'
 import { textIn } from '../../../../../base/text/decode.ts'
 import { addressOf } from '../../address.ts'
 import { ApiError, get, list, queryOf, send } from '../../api.ts'
-import { shortCid } from '../../format.ts'
-import { kindOf, kindOfFile, type Kind } from './kinds.ts'
-import { matches } from './names.ts'
+import { kindOf, type Kind } from './kinds.ts'
 import { below, cidPathOf, type Place } from './places.ts'
 
 export type Pin = Pick<PinDocument, 'cid' | 'name' | 'fileName' | 'added' | 'claims' | 'expires'>
@@ -27,8 +26,10 @@ export interface Entry {
   /** Only in a pin. */
   cid?: string
   /** Only at the top of a pin. */
-  status?: PinStatusDocument | undefined
+  copies?: (CopyTotal & { hasFailed?: boolean }) | undefined
   pin?: Pin
+  /** Only for the newest version of a name, which comes without its pin. */
+  named?: { count: number; isSet: boolean; expires: string | undefined }
   /** The version of a private folder, if the file is not meant as it is now. */
   version?: string
 }
@@ -50,9 +51,6 @@ export interface Opened extends Listing {
   stamp?: string | undefined
 }
 
-const [PAGE, FILTERED_PAGE] = [200, 1000]
-const MAX_ASKED_SINGLY = 10
-const MAX_PAGES = 25
 const MAX_TEXT_BYTES = 65_536
 /** A browser has six connections to a node, and content that no node holds keeps one of them until the timeout. */
 const [AT_ONCE, STAT_TIMEOUT_MS, TIMEOUT_MS, RETRY_MS] = [2, 4000, 800, 30_000]
@@ -76,12 +74,12 @@ async function work(): Promise<void> {
 /** Files and directories have CIDs of version 0, or the codec dag-pb or raw. */
 const isFileCid = (cid: string): boolean => /^(Qm|bafy[a-d]|bafk)/.test(cid)
 
-function isMeasurable({ cid, status }: Entry): boolean {
-  return isFileCid(cid!) && status?.copies.some((copy) => copy.status === 'pinned') !== false
+function isMeasurable({ cid, copies }: Entry): boolean {
+  return isFileCid(cid!) && copies?.held !== 0
 }
 
 /** Adds the kinds and sizes that the node gives within a moment, and keeps asking for the others. */
-async function measure(entries: Entry[], isAll: boolean): Promise<Listing> {
+export async function measure(entries: Entry[], isAll: boolean): Promise<Listing> {
   const open = entries.filter((entry) => entry.size === null && isMeasurable(entry))
   const isDue = (known = 0 as StatDocument | number) => typeof known === 'number' && Date.now() - known > RETRY_MS
   waiting = open.flatMap(({ cid }) => (isDue(measured.get(cid!)) ? cid! : [])).slice(0, MAX_MEASURED / 2)
@@ -100,66 +98,6 @@ async function measure(entries: Entry[], isAll: boolean): Promise<Listing> {
 }
 
 const sizeOf = ({ type, size, dagSize }: StatDocument): number => (type === 'directory' ? dagSize : size)
-
-/**
- * Glyphs, sessions, models and readings have rooms of their own, and the versions of folders and tenants are encrypted.
- * A data set that another owner shares is named `@CELL/NAME`, and is there to be read.
- */
-function isManaged({ name, metadata, claims }: PinDocument): boolean {
-  if (['glyph', 'practice', 'model'].includes(metadata['type'] ?? '')) return true
-  const kinds = ['glyph', 'folder', 'readings', ...(name.startsWith('@') ? [] : ['host'])]
-  return claims?.every(({ kind }) => kinds.includes(kind)) === true
-}
-
-export function entriesOfPin(pin: PinDocument): Entry[] {
-  const { cid, created, metadata, added = {} } = pin
-  const names = allNamesOf(pin)
-  return (names.length === 0 ? [shortCid(cid)] : names).map((name) => {
-    const guess = kindOfFile(name)
-    const kind = metadata['type'] === 'glyph' ? 'glyph' : guess === 'file' ? 'data' : guess
-    const place: Place = { source: 'pin', root: cid, path: [], ...(names.length > 1 && { name }) }
-    return { place, name, kind, size: null, time: Object.hasOwn(added, name) ? added[name]! : created, cid, pin }
-  })
-}
-
-/** Asking a page for its statuses asks every holder about all of it, which a few hits of a filter are not worth. */
-async function statusesOf(cids: string[], page: object, isFiltered: boolean, signal: AbortSignal) {
-  if (cids.length > (isFiltered ? MAX_ASKED_SINGLY : 0))
-    return (await get<typeof listPinStatuses>('/api/v1/pins/statuses', page, signal)).statuses
-  const asked = cids.map((path) => get<typeof showPinStatus>('/api/v1/pins/status', { path }, signal))
-  return (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
-}
-
-export interface PinsWanted {
-  /** A filter for the names. */
-  name: string
-  limit: number
-  withManaged: boolean
-}
-
-/** Lists the cell's pins by name. `managed` counts those that were left out. */
-export async function listTop({ name, limit, withManaged }: PinsWanted, signal: AbortSignal) {
-  const entries: Entry[] = []
-  let managed = 0
-  let after: string | null | undefined
-  for (let page = 0; after !== null && entries.length < limit && page < MAX_PAGES; page++) {
-    const params = { limit: name === '' ? PAGE : FILTERED_PAGE, order: 'name' as const, after }
-    const { pins, next }: { pins: PinDocument[]; next: string | null } = await get<typeof listPins>(
-      '/api/v1/pins',
-      params,
-      signal,
-    )
-    const found = pins.flatMap(entriesOfPin).filter((entry) => matches(entry.name, name))
-    const hidden = new Set(withManaged ? [] : pins.filter(isManaged).map(({ cid }) => cid))
-    const shown = found.filter(({ cid }) => !hidden.has(cid!))
-    const statuses = await statusesOf([...new Set(shown.map(({ cid }) => cid!))], params, name !== '', signal)
-    const byCid = new Map(statuses.map((status) => [status.cid, status]))
-    entries.push(...shown.map((entry) => ({ ...entry, status: byCid.get(entry.cid!) })))
-    managed += found.length - shown.length
-    after = next
-  }
-  return { ...(await measure(entries, after === null)), managed }
-}
 
 export function open(place: Place, signal: AbortSignal): Promise<Opened> {
   return place.source === 'pin' ? openInPin(place, signal) : openInFolder(place, signal)

@@ -14,21 +14,12 @@ import { missing, problem, Room } from '../../room.ts'
 import { t } from '../../words.ts'
 import { addButtons } from './drop.ts'
 import { factsOf, filterFor } from './files.ts'
-import {
-  downloadOf,
-  isData,
-  isDirectory,
-  entriesOfPin,
-  nameAt,
-  open,
-  pinAt,
-  type Entry,
-  type Opened,
-} from './listing.ts'
+import { downloadOf, isData, isDirectory, nameAt, open, pinAt, type Entry, type Opened } from './listing.ts'
 import { matches } from './names.ts'
 import { cidPathOf, glyphHref, hrefOf, TOP, type Place } from './places.ts'
 import { isOwned, keepersOf } from './removal.ts'
 import { may, readSelf } from '../../rights.ts'
+import { entriesOfPin } from './top.ts'
 import './view.ts'
 
 const FOLDER_EVERY_MS = 5000

@@ -1,16 +1,22 @@
 /** Unpins a file or deletes it from its folder, if it is still what the person saw. */
 import type { listFolderFiles, removeFolderFile } from '../../../../../files/folders/device/routes.ts'
+import type { getName, removeName } from '../../../../../files/names/routes.ts'
+import type { NameDocument } from '../../../../../files/names/schemas.ts'
+import type { showNameHistory } from '../../../../../files/pins/name-routes.ts'
 import type { addPin, getPin, removePin } from '../../../../../files/pins/routes.ts'
 import { allNamesOf } from '../../../../../files/pins/marks/name-text.ts'
 import type { PinClaim, PinDocument } from '../../../../../files/pins/schemas.ts'
 import type { Action } from '../../action.ts'
 import { ApiError, get, post } from '../../api.ts'
-import { date, list } from '../../format.ts'
+import { count, date, list } from '../../format.ts'
 import { t } from '../../words.ts'
 import { folderPath, type Entry, type Pin } from './listing.ts'
 import { renaming } from './names.ts'
 import { hrefOf, placeOf, TOP, type Place } from './places.ts'
 import { uploads } from './upload.ts'
+
+/** The page lists no more versions of a name than this. */
+export const MAX_VERSIONS = 1000
 
 const isOwners = ({ kind }: PinClaim): boolean => kind === 'owner' || kind === 'glyph'
 
@@ -35,7 +41,7 @@ function claimText({ kind, id = '', expires }: PinClaim): string {
 }
 
 /** Says what keeps a pin besides its owner, and when it ends by itself. It is empty for an ordinary pin. */
-export function keepersOf({ claims = [], expires }: Pin): string {
+export function keepersOf({ claims = [], expires }: Pick<Pin, 'claims' | 'expires'>): string {
   const others = claims.filter((claim) => !isOwners(claim))
   if (others.length > 0) return t('Kept for: {0}.', list(others.map(claimText)))
   return expires === null ? '' : t('Pinned until {0}.', date(expires))
@@ -70,7 +76,7 @@ function leave({ source, root, path }: Place, to: string): void {
  * @param allClaims - also ends the claims of jobs
  * @param ended - is called before the result is shown
  */
-export function unpin(
+export async function unpin(
   action: Action,
   seen: Pin,
   name: string,
@@ -78,6 +84,9 @@ export function unpin(
   ended?: () => void,
 ): Promise<boolean> {
   const others = allClaims ? [] : allNamesOf(seen).filter((other) => other !== name)
+  const isNamed = !allClaims && Object.hasOwn(seen.added ?? {}, name)
+  const newest = isNamed ? await get<typeof getName>('/api/v1/names/get', { name }).catch(() => undefined) : undefined
+  if (newest?.kind === 'added' && newest.count! > 1) return dropVersions(action, seen.cid, newest, ended)
   const loss = allClaims
     ? t('A job that has yet to read {0} then fails, and every node may delete its copy.', name)
     : others.length > 0
@@ -98,9 +107,39 @@ export function unpin(
   return action.run(work, { ask: { loss, verb: t('Unpin') }, name: t('Unpin {0}', name), done })
 }
 
+/** The newest version stands for its whole name, and an earlier one only for itself. */
+function dropVersions(action: Action, cid: string, newest: NameDocument, ended?: () => void): Promise<boolean> {
+  const [{ name }, isWhole] = [newest, newest.cid === cid]
+  const work = async (): Promise<void> => {
+    const { versions } = await get<typeof showNameHistory>('/api/v1/names/history', { name, limit: MAX_VERSIONS })
+    const meant = versions.filter((version) => version.cid === cid)
+    if (versions[0]?.number !== newest.number || meant.length === 0) throw changed(name)
+    for (const at of isWhole ? [undefined] : meant.map(({ number }) => String(number)))
+      await post<typeof removeName>('/api/v1/names/rm', { name, at, was: newest.cid })
+    uploads.forget((upload) => upload.name === name && (isWhole || upload.cid === cid))
+    ended?.()
+    leave({ source: 'pin', root: cid, path: [] }, TOP)
+  }
+  const loss = isWhole
+    ? t(
+        '{0} is removed with all its {1} versions, and every node may then delete its copies.',
+        name,
+        count(newest.count!),
+      )
+    : t('This earlier version of {0} is dropped. The newest one stays.', name)
+  const done = () => (isWhole ? t('{0} is unpinned.', name) : t('The earlier version of {0} is dropped.', name))
+  return action.run(work, { ask: { loss, verb: t('Unpin') }, name: t('Unpin {0}', name), done })
+}
+
 /** Unpins an entry at the top, or deletes a file of a folder. */
-export function remove(action: Action, { place, name, time, pin }: Entry): Promise<boolean> {
-  if (pin !== undefined) return unpin(action, pin, name)
+export async function remove(action: Action, { place, name, time, pin }: Entry): Promise<boolean> {
+  if (place.source === 'pin') {
+    const asked = pin ? Promise.resolve(pin) : get<typeof getPin>('/api/v1/pins/get', { path: place.root })
+    return asked.then(
+      (seen) => unpin(action, seen, name),
+      () => action.run(() => asked, { name: t('Unpin {0}', name) }),
+    )
+  }
   const path = place.path.join('/')
   const work = async (): Promise<void> => {
     const { modified, stamp } = await get<typeof listFolderFiles>(folderPath(place, 'files'), { path } as never)

@@ -10,7 +10,7 @@ import { missing, problem, problemOfPart, Room } from '../../room.ts'
 import { addButtons, Drops, PINS, type Adding } from './drop.ts'
 import { filterFor } from './files.ts'
 import './folders.ts'
-import { listTop, type Entry } from './listing.ts'
+import type { Entry } from './listing.ts'
 import './models.ts'
 import { PinDialog } from './pin.ts'
 import './place.ts'
@@ -19,6 +19,7 @@ import './plans.ts'
 import { remove } from './removal.ts'
 import { may, mayPin, readSelf } from '../../rights.ts'
 import './shares.ts'
+import { listTop } from './top.ts'
 import './uploads.ts'
 import type { ContentUploads } from './uploads.ts'
 import { t } from '../../words.ts'
@@ -41,7 +42,7 @@ class ContentTop extends Room {
       if (!found.isMeasured) this.#found.refresh()
       return found
     },
-    { kept: () => (this.#name ? undefined : `files ${this.withManaged}`), on: ['pin'], restMs: 1000 },
+    { kept: () => (this.#name ? undefined : `names ${this.withManaged}`), on: ['pin', 'name'], restMs: 1000 },
   )
   readonly #sites = new Live(this, (signal) => list<typeof listPublic>('/api/v1/gateway/pins', {}, signal), {
     on: ['pin'],
