@@ -58,7 +58,7 @@ describe('the launcher', () => {
     const cid = (await did('add', '-r', '-Q', release)).trim()
     await did('update', 'apply', cid, '--trial', '1h')
     const [, lastDay] = /^expires: +(\S+)T/m.exec(await did('update'))!
-    expect(await did('pin', 'ls', '--json'), 'the pin lasts as long as the release').to.include(lastDay)
+    expect(await did('pin', 'ls', '--features', '--json'), 'the pin lasts as long as the release').to.include(lastDay)
     await first.stop()
     await did('key', 'export', '-o', backup)
     await did('key', 'seal', '--passphrase', '--backup', backup)

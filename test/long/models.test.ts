@@ -52,7 +52,7 @@ describe('models through restarts, versions and failures', () => {
     await cell().stage.did('a', ['name', 'set', 'tuned', cids[1]])
     expect((await json('show', 'tuned')).cid).to.equal(cids[1])
     await json('rm', 'tuned')
-    const { pins } = await cell().stage.json('a', ['pin', 'ls'])
+    const { pins } = await cell().stage.json('a', ['pin', 'ls', '--features'])
     expect(pins.filter(({ cid }) => cids.includes(cid))).to.deep.equal([])
     await cell().stage.did('a', ['name', 'set', 'site', cids[0]])
     expect(await refused('add', path('tuned'), '--name', 'site')).to.match(/^4 .*not a model/)

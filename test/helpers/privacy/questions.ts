@@ -103,6 +103,11 @@ export const ROUTES: Record<string, Question<object>> = {
   'learn/post': ({ job }) => [{ plan: job, round: 0 }],
   'memory/find': () => [{ proofs: [zeros(32)] }],
   'names/shared': () => [{ start: '' }],
+  'names/history': () =>
+    ['site', 'input'].flatMap((name) => [
+      { name, limit: 1000 },
+      { name, limit: 1, back: 1 },
+    ]),
   'names/record': ({ ipns }) => [{ address: ipns.address }],
   'readings/block': { about: (cid) => [{ cid: `${CID.createV1(dagCbor.code, cid.multihash)}` }] },
   'readings/open': ofBacklog,

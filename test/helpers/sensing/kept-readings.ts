@@ -31,7 +31,7 @@ export async function pinsOfReadings(
   node: string,
   prefix: string,
 ): Promise<{ cid: string; name: string }[]> {
-  const { pins } = await stage.json<{ pins: { cid: string; name: string }[] }>(node, ['pin', 'ls'])
+  const { pins } = await stage.json<{ pins: { cid: string; name: string }[] }>(node, ['pin', 'ls', '--features'])
   return pins.filter(({ name }) => name.startsWith(`readings/${prefix}`))
 }
 

@@ -220,7 +220,7 @@ export class DamagedCell {
   async #checkWhole(kind: string, last: string): Promise<void> {
     const { stage } = this.#mesh
     await this.#untilVoters(this.#isAlone ? 1 : 3)
-    const listed = await this.#did('pin', 'ls', '--all', '-q')
+    const listed = await this.#did('pin', 'ls', '--features', '--all', '-q')
     for (const cid of this.#pins.keys()) expect(listed, 'the pinset').to.contain(cid)
     await this.#did('repo', 'gc')
     // Nothing reads the file of a large block before somebody asks for it.

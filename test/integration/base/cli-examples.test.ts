@@ -112,7 +112,7 @@ describe('examples in the help', () => {
       const args = ['init', '--founder', '--name', name, '--cell', cell, '--path', join(path, name)]
       await writeFile(join(path, `${name}.json`), (await kairosHere(args)).stdout)
     }
-    await mkdir(join(path, 'photos'))
+    for (const name of ['photos', 'survey']) await mkdir(join(path, name))
     await writeFile(join(path, 'photos', 'one.jpg'), 'x')
     await writeFile(join(path, 'hello.txt'), 'hello')
     await writeFile(join(path, 'photos.car'), 'blocks')

@@ -46,7 +46,7 @@ describe('the home cell of a folder, with three full nodes and a light device', 
     await writeFile(path('Notes', 'large'), randomBytes(2_500_000))
     await synced(3)
     const root = await eventually('the cell keeps only the newest delta', async () => {
-      const lines = (await did('a', 'pin', 'ls', '--all', '--json')).trim().split('\n')
+      const lines = (await did('a', 'pin', 'ls', '--features', '--all', '--json')).trim().split('\n')
       const pins = lines.map((line) => JSON.parse(line))
       const roots = pins.filter(({ claims }) => claims?.some(({ kind }) => kind === 'folder'))
       return roots.length === 1 && roots[0].cid

@@ -42,7 +42,7 @@ describe('copies at another operator, while the chain is halted', () => {
   }
   const copyOf = async (cid: string) => (await json<PinStatusDocument>('alpha', 'pin', 'status', cid)).hosts?.[0]
   const usedBytes = async () => (await json<HostingDocument>('beta', 'host', 'ls')).guests[0]!.usedBytes
-  const isAtHost = async (cid: string) => (await did('beta', 'pin', 'ls', '-q')).includes(cid)
+  const isAtHost = async (cid: string) => (await did('beta', 'pin', 'ls', '--features', '-q')).includes(cid)
   const content = randomBytes(2 * MIB)
   let first: string
   let longer: string

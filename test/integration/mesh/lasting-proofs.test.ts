@@ -104,7 +104,8 @@ describe('the proofs of a mesh that grows old', function () {
     // The node has pruned until now, so only a segment that has not begun is certain to be whole.
     const from = 256 * Math.ceil((await epoch('latest'))!.height / 256) + 1
     const to = from + 255
-    const pinned = async () => RegExp(`(baf\\w+).*epochs ${from}-${to}`).exec(await did('pin', 'ls', '-l'))?.[1]
+    const pinned = async () =>
+      RegExp(`(baf\\w+).*epochs ${from}-${to}`).exec(await did('pin', 'ls', '--features', '-l'))?.[1]
     await did(
       'pin',
       'add',

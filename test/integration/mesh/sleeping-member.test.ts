@@ -83,7 +83,9 @@ describe('a laptop that sleeps', function () {
     await did('desk', 'stable', '--without', 'desk', '--allow-pause', '--dry-run')
     await cell.run('laptop')
     await eventually('it fetches what it lacks', async () => (await json('desk', 'pin', 'status', cid)).pinned === 2)
-    const segment = (await json('desk', 'pin', 'ls')).pins.find(({ name }) => name === 'readings/heat/desk.parquet').cid
+    const segment = (await json('desk', 'pin', 'ls', '--features')).pins.find(
+      ({ name }) => name === 'readings/heat/desk.parquet',
+    ).cid
     await eventually('it has the readings', async () => (await json('desk', 'pin', 'status', segment)).pinned === 2)
     await did('desk', 'signal', 'rm', 'heat')
   })
