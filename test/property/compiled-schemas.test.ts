@@ -81,6 +81,7 @@ function valueOf(schema): unknown {
   const known = [...FIELDS, ...LEAVES].find((one) => z.safeParse(schema, one).success)
   if (known !== undefined) return known
   if (type === 'object') return Object.fromEntries(Object.entries(shape).map(([key, inner]) => [key, valueOf(inner)]))
+  if (type === 'null') return null
   if (type === 'array') return [valueOf(element)]
   if (type === 'tuple') return items.map(valueOf)
   if (type === 'record') return { [valueOf(keyType)]: valueOf(valueType) }

@@ -66,11 +66,14 @@ const ELSEWHERE = [
 /** The fake node has hardly any of the features that are loaded on demand. test/verbs/ runs their verbs on real nodes. */
 const ON_DEMAND_VERBS = FEATURES.flatMap((one) => (FAKED_FEATURES.includes(one) ? [] : Object.keys(one.verbs ?? {})))
 const ON_DEMAND_FLAGS = / --(public|outside|stolen|folder|with|peer|share)\b/
+/** The fake node has no versions. test/simulated/names.test.ts reads and changes real ones. */
+const READS_VERSIONS = /^kairos (?!add ).*\b(survey|notes\.txt|IMG_\w+)\b/
 
 const needsRealNode = ({ verb, line }: Example): boolean =>
   ELSEWHERE.some((start) => line.startsWith(start)) ||
   ON_DEMAND_VERBS.includes(verb.split(' ')[1]!) ||
-  ON_DEMAND_FLAGS.test(line)
+  ON_DEMAND_FLAGS.test(line) ||
+  READS_VERSIONS.test(line)
 
 /** The words of a line that is one command, as a shell would give them. */
 const wordsOf = (line: string): string[] =>

@@ -44,7 +44,9 @@ async function* advisingOnRoom<Row>(node: NodeContext, caller: Caller, rows: Asy
       error instanceof CodedError &&
       /^E_(QUOTA|DISK_FULL)$/.test(error.code) &&
       mayAccess(caller, 'pin.read', ALL_RESOURCES)
-    const advice = isFull ? (await node.load(pinNames)).versions?.adviseOnRoom() : undefined
+    const advise = async () => (await node.load(pinNames)).versions?.adviseOnRoom()
+    // A failure to advise must not hide the refusal.
+    const advice = isFull ? await advise().catch(() => undefined) : undefined
     if (advice === undefined) throw error
     const { code, message, hint } = error as CodedError
     throw new CodedError(code, message, {
