@@ -243,12 +243,12 @@ async function rename(parts: NameParts, params: { name: string; to: string }, as
   await Promise.all([name, to].map((one) => migration.convert(one, signal)))
   demandToWrite(caller, cell.tree, name)
   const all = [...versionsOf(cell.tree, name)].reverse()
-  // A rename that was interrupted has left the first versions under the new name.
+  // An interrupted rename has left the first versions under the new name, or the last ones under the old name.
   const done = [...versionsOf(cell.tree, to)].reverse()
-  const isPart = done.every(
-    ({ cid, time }) =>
-      all.some((one) => one.cid === cid && one.time === time) || done.at(-1)!.time === all.at(-1)!.time,
-  )
+  const [ofOld, ofNew] = [all, done].map((some) => some.map(({ number, cid, time }) => `${number} ${cid} ${time}`))
+  const isPart =
+    ofNew!.every((one, at) => one === ofOld![at]) ||
+    (ofNew!.at(-1) === ofOld!.at(-1) && new Set(ofOld).isSubsetOf(new Set(ofNew)))
   if (
     to === name ||
     !isPart ||

@@ -14,15 +14,48 @@ export const VERSION_DEADLINES = 'version'
 const EVERY_MS = 2_000
 const MAX_EXPIRED = 4096
 
-/** Yields each earlier version with the time at which the name's rule gives it up, if it ever does. */
-function* endsOf(tree: Tree, { name, keep }: Name): Generator<Version & { endsAt: number }> {
+/** A version that expires by itself must not push out one that would outlast it. */
+const isLasting = ({ terms }: Version): boolean => terms?.expires === undefined
+
+/** Yields the versions that the name's rule has given up by `now`, and those that it gives up next, each with that time. */
+function* endsOf(tree: Tree, row: Name, now: number): Generator<Version & { endsAt: number }> {
+  const { name, keep } = row
   if (keep === undefined) return
-  let [later, count]: [Version | undefined, number] = [undefined, 0]
-  for (const version of versionsOf(tree, name)) {
-    if (later && 'ms' in keep) yield { ...version, endsAt: later.time + keep.ms }
-    if ('versions' in keep && count >= keep.versions) yield { ...version, endsAt: 0 }
-    // A version that expires by itself must not push out one that would outlast it.
-    if (version.terms?.expires === undefined) [later, count] = [version, count + 1]
+  if ('versions' in keep) {
+    let later = 0
+    for (const version of row.count > keep.versions ? versionsOf(tree, name) : [])
+      if (later >= keep.versions) yield { ...version, endsAt: 0 }
+      else if (isLasting(version)) later++
+    return
+  }
+  const earlier: Version[] = []
+  for (const version of oldestFirst(tree, row)) {
+    if (isLasting(version) && earlier.length > 0) {
+      const endsAt = version.time + keep.ms
+      for (const one of earlier.splice(0)) yield { ...one, endsAt }
+      // The later versions end later still, unless this time has come from a clock that was ahead.
+      if (version.time <= now && now < endsAt) return
+    }
+    earlier.push(version)
+  }
+}
+
+/** The state is sorted by the newest first, so this bisects for the oldest version, and reads on in growing spans. */
+function* oldestFirst(tree: Tree, { name, last }: Name): Generator<Version> {
+  let [below, oldest] = [-1, last]
+  while (oldest - below > 1) {
+    const middle = Math.floor((below + oldest) / 2)
+    const found = versionsOf(tree, name, middle).next().value
+    if (found === undefined) below = middle
+    else oldest = found.number
+  }
+  for (let span = 2; below < last; below += span, span *= 2) {
+    const some: Version[] = []
+    for (const version of versionsOf(tree, name, below + span)) {
+      if (version.number <= below) break
+      some.push(version)
+    }
+    yield* some.reverse()
   }
 }
 
@@ -64,14 +97,14 @@ export class Upkeep {
     }
     const hasLeft = (one: string): boolean => hasLeftMesh(this.#node, one)
     const surplus = (present: Name) =>
-      endsOf(cell.tree, present).filter(
+      endsOf(cell.tree, present, now).filter(
         ({ endsAt, cid }) => isSame() && endsAt <= now && !isAwaited(cell.tree, name, cid, hasLeft),
       )
     const mayDrop = !surplus(row).next().done && (await this.#isHeld(newest, signal))
     const dropped = mayDrop ? await this.#versions.drop(name, surplus) : 0
     await this.#versions.change(name, (present) => {
       if (present?.dueAt === undefined || present.keepers !== undefined) return undefined
-      const next = endsOf(cell.tree, present).reduce((least, { endsAt }) => Math.min(least, endsAt), Infinity)
+      const next = endsOf(cell.tree, present, now).reduce((least, { endsAt }) => Math.min(least, endsAt), Infinity)
       if (next <= now || next === present.dueAt) return undefined
       return requestOf(nameUpdate, { name, seen: present.revision, dueAt: next === Infinity ? null : next })
     })

@@ -150,6 +150,11 @@ function withoutLabel({ tree }: Draft, content: string, text: string) {
   return isLeft ? { description: { name: '' } } : {}
 }
 
+/** Whether the newest version is given again. A history that is brought over may have the same bytes under two numbers. */
+export function isAgain(newest: Version | undefined, given: { cid: string; number?: number | undefined }): boolean {
+  return newest?.cid === given.cid && (given.number ?? 0) <= newest.number
+}
+
 /** Pins content and makes it the newest version. The bytes of the newest version make no new one, but get the given terms. */
 export const versionAdd = defineCommand({
   type: 'version-add',
@@ -188,7 +193,7 @@ export const versionAdd = defineCommand({
     const was = isSetName(draft.tree, text) ? newestOfSet(draft.tree, text) : null
     if (row.revision !== seen || was !== (set?.was ?? null)) return CHANGED
     const previous = newestOf(draft.tree, text)
-    const same = previous?.cid === given.cid && (was ?? given.cid) === given.cid ? previous : undefined
+    const same = isAgain(previous, given) && (was ?? given.cid) === given.cid ? previous : undefined
     const { claimant: author, ...content } = given
     const isOfOne = (one: { claimant?: string } | undefined): boolean =>
       author !== undefined && (one === undefined || one.claimant === author)

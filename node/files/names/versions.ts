@@ -15,7 +15,7 @@ import {
 } from '../pins/index.ts'
 import { otherSource, refuseMistake, termsAgain } from './guards.ts'
 import { isSetName, nameIn, newestOf, versionsOf, type Keep, type Name, type Version } from './model.ts'
-import { MAX_AT_ONCE, nameUpdate, versionAdd, versionsDrop } from './version-commands.ts'
+import { isAgain, MAX_AT_ONCE, nameUpdate, versionAdd, versionsDrop } from './version-commands.ts'
 
 /** One of several concurrent changes of a name wins each round. */
 const MAX_ROUNDS = 64
@@ -94,7 +94,7 @@ export class Versions {
       const current = was === null || was === newest?.cid ? newest : { cid: was }
       if (past === undefined)
         refuseMistake(tree, current, { ...next, keep, cameFrom, shares: Boolean(next.set?.audience?.length) })
-      const same = current?.cid === cid && current === newest ? newest : undefined
+      const same = current === newest && isAgain(newest, { cid, ...past }) ? newest : undefined
       const terms = same?.terms && next.terms ? termsAgain(same.terms, next.terms, before === undefined) : next.terms
       const number = same?.number ?? Math.max((row?.last ?? 0) + 1, past?.number ?? 0)
       outcome = { name, number, isNew: same === undefined, ...(cameFrom && !same && { cameFrom }) }
@@ -174,7 +174,9 @@ export class Versions {
           const after = before?.number === number && before.terms !== undefined && wanted(before.terms)
           return after && JSON.stringify(after) !== JSON.stringify(before.terms) ? [[number, after]] : []
         })
-        return terms.length === 0 ? undefined : requestOf(nameUpdate, { name, seen: row!.revision, terms })
+        if (terms.length === 0) return undefined
+        // A version that no longer expires counts for the rule of the name.
+        return requestOf(nameUpdate, { name, seen: row!.revision, terms, ...(row!.keep && { dueAt: 0 }) })
       })
   }
 }

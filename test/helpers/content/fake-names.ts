@@ -39,6 +39,8 @@ const TABLE = createCommandTable<AnyDefinition>([
 /** The state of a cell that agrees on names, without a cell around it. */
 export class NameState {
   state: State = initialState()
+  /** The keys that the last command has changed. */
+  changed: readonly string[] = []
 
   run(type: string, fields: object, time = 1000) {
     const index = this.state.applied.index + 1
@@ -51,6 +53,7 @@ export class NameState {
     const data = TABLE.codec.encode({ ...head, type, ...fields })
     const outcome = applyEntry(this.state, { index, term: 1, kind: 'normal', data }, undefined, TABLE)
     this.state = outcome.state
+    this.changed = outcome.changes.map(({ key }) => key)
     return outcome.result
   }
 }

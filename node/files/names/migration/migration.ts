@@ -84,9 +84,9 @@ export class Migration {
 
   /** Call this before a change of the name, so that the versions keep their order. @throws {CodedError} E_MEMBER_OUTDATED */
   async convert(name: string, signal: AbortSignal): Promise<void> {
-    if (!hasOwnRule(this.#cell.tree, name)) await this.adopt(name)
-    if (!this.#hasNotes) return
     for (const one of name.startsWith(SET_APART) ? [name.slice(SET_APART.length), name] : [name]) {
+      if (!hasOwnRule(this.#cell.tree, one)) await this.adopt(one)
+      if (!this.#hasNotes) continue
       const notes = await this.#notesOf(one, signal)
       await this.#record(one, notes)
       await this.#strip(notes)
