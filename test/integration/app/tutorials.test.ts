@@ -14,16 +14,27 @@ describe('the tutorials', () => {
   })
   afterEach(() => stage.close())
 
-  for (const file of ['t-sync.md', 'glyphs-and-memory.md', 'files.md', 'sensor.md', 'application.md']) {
+  for (const file of ['t-sync.md', 'glyphs-and-memory.md', 'files.md', 'sensor.md', 'application.md', 'pin.md']) {
     it(`${file} runs as written, prints what it shows, and stops what it started`, async () => {
       const { script, shown } = partsOf(readFileSync(join(TUTORIALS, file), 'utf8'))
-      const { code, stdout, stderr } = await runAsTyped(stage, script)
+      const { code, stdout, stderr } = await runAsTyped(stage, file === 'pin.md' ? onRunningNode(script) : script)
       expect(code, `${stdout}\n${stderr}`).to.equal(0)
       expect(shown, 'the output that the page shows').not.to.have.length(0)
       for (const line of shown) expect(stdout, stdout).to.match(patternOf(line))
     })
   }
 })
+
+/** That page begins with an installed command and a running node. */
+const onRunningNode = (script: string): string => `
+mkdir -p .kairos/pin && cd .kairos/pin
+kairos() { npx kairos --path node "$@"; }
+kairos init --name desk --profile test
+kairos run 2>node.log &
+until kairos status >/dev/null 2>&1; do sleep 0.2; done
+${script}
+kairos stop
+wait`
 
 /** A `sh` block is typed, a `js` or `ts` block is saved under the name in its first line, and a `text` block is output. */
 function partsOf(page: string): { script: string; shown: string[] } {
