@@ -72,21 +72,39 @@ function leave({ source, root, path }: Place, to: string): void {
     location.hash = to
 }
 
+/** A second click must not open a second question while the first one is being prepared. */
+let isPreparing = false
+
+/** @returns the pin, and the name's newest version if the pin is a version of that name */
+async function lookUp(given: Pin | string, name: string): Promise<[Pin, NameDocument?]> {
+  const pin = typeof given === 'string' ? await get<typeof getPin>('/api/v1/pins/get', { path: given }) : given
+  if (!Object.hasOwn(pin.added ?? {}, name)) return [pin]
+  return get<typeof getName>('/api/v1/names/get', { name }).then(
+    (newest) => [pin, newest],
+    // A node without a cell, and a pin that still waits for its cell, have names without versions.
+    () => [pin],
+  )
+}
+
 /**
+ * @param given - the pin as it was shown, or its CID
  * @param allClaims - also ends the claims of jobs
  * @param ended - is called before the result is shown
  */
 export async function unpin(
   action: Action,
-  seen: Pin,
+  given: Pin | string,
   name: string,
   allClaims = false,
   ended?: () => void,
 ): Promise<boolean> {
+  if (isPreparing) return false
+  isPreparing = true
+  const asked = lookUp(given, name).finally(() => (isPreparing = false))
+  const [seen, newest] = await asked.catch(() => [])
+  if (seen === undefined) return action.run(() => asked, { name: t('Unpin {0}', name) })
+  if (!allClaims && newest?.kind === 'added' && newest.count! > 1) return dropVersions(action, seen.cid, newest, ended)
   const others = allClaims ? [] : allNamesOf(seen).filter((other) => other !== name)
-  const isNamed = !allClaims && Object.hasOwn(seen.added ?? {}, name)
-  const newest = isNamed ? await get<typeof getName>('/api/v1/names/get', { name }).catch(() => undefined) : undefined
-  if (newest?.kind === 'added' && newest.count! > 1) return dropVersions(action, seen.cid, newest, ended)
   const loss = allClaims
     ? t('A job that has yet to read {0} then fails, and every node may delete its copy.', name)
     : others.length > 0
@@ -132,14 +150,8 @@ function dropVersions(action: Action, cid: string, newest: NameDocument, ended?:
 }
 
 /** Unpins an entry at the top, or deletes a file of a folder. */
-export async function remove(action: Action, { place, name, time, pin }: Entry): Promise<boolean> {
-  if (place.source === 'pin') {
-    const asked = pin ? Promise.resolve(pin) : get<typeof getPin>('/api/v1/pins/get', { path: place.root })
-    return asked.then(
-      (seen) => unpin(action, seen, name),
-      () => action.run(() => asked, { name: t('Unpin {0}', name) }),
-    )
-  }
+export function remove(action: Action, { place, name, time, pin }: Entry): Promise<boolean> {
+  if (place.source === 'pin') return unpin(action, pin ?? place.root, name)
   const path = place.path.join('/')
   const work = async (): Promise<void> => {
     const { modified, stamp } = await get<typeof listFolderFiles>(folderPath(place, 'files'), { path } as never)
