@@ -3,7 +3,7 @@ import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Caller } from '../../base/http/caller.ts'
-import { demand } from '../../base/http/rights.ts'
+import { demand, mayAccess } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { audienceOf } from '../../mesh/shares/index.ts'
 import {
@@ -17,9 +17,9 @@ import {
   plainName,
   type VersionOutcome,
 } from '../pins/index.ts'
-import { isOthers, setNameMeant } from './guards.ts'
+import { isOthers, refuseUnread, setNameMeant } from './guards.ts'
 import { authorsOf, entryOf, type NameParts } from './handlers.ts'
-import { choose, keepText, mayRead, type History, type Listed } from './history.ts'
+import { choose, keepText, mayRead, visibleTo, type History, type Listed } from './history.ts'
 import type { CellNames } from './cell-names.ts'
 import { removeValues } from './migration/values.ts'
 import { isModel } from './model-names.ts'
@@ -49,9 +49,10 @@ export function changing(route: typeof routes, parts: NameParts): Handler[] {
   return [
     serve(route.setName, async ({ params, caller, signal }) => {
       const { name } = params
-      const { cid, by, was, version, heldBack } = await moveName(inCell(), resolver, params, { caller, signal })
+      const { cid, by, was, wasSet, version, heldBack } = await moveName(inCell(), resolver, params, { caller, signal })
       await ipns.onSet(name)
-      if (was !== cid) node.events.publish('name', { change: 'set', name, cid, was, by })
+      // Whoever may read the set name hears of this, but may have no right to what was added under it.
+      if (was !== cid) node.events.publish('name', { change: 'set', name, cid, was: wasSet ? was : null, by })
       const audience = [...audienceOf(inCell().cell.tree, KIND, name)]
       const about = { ...(heldBack && { heldBack }), ...(audience.length > 0 && { audience }) }
       return { ...(await described(parts, name, { cid, by, version }, signal)), ...about, was }
@@ -114,9 +115,11 @@ async function meant(
   for (const spelt of new Set([plainName(text), text].map(usualName)))
     for (const { name, back } of [{ name: spelt, back: 0 }, withoutStep(spelt)]) {
       const history = await own.history(name, signal)
-      const isKnown =
-        history?.kind === 'set' || mayRead(caller, 'added', name) || caller.refusal?.('pin.write') === undefined
-      if (history !== undefined && isKnown) return { history, back }
+      if (history === undefined) continue
+      if (mayRead(caller, 'added', name) || caller.refusal?.('pin.write') === undefined) return { history, back }
+      if (history.kind === 'added') continue
+      if (!mayAccess(caller, 'name.set', name)) demand(caller, 'name.set', plainName(text))
+      return { history: visibleTo(caller, history), back }
     }
   if (!mayRead(caller, 'added', '')) demand(caller, 'name.set', plainName(text))
   return own.refuse(plainName(text))
@@ -137,7 +140,8 @@ async function revert(route: typeof routes, parts: NameParts, { name: text, at }
   const [{ name, kind }, was] = [history, choose(history, { back: 0 }).cid]
   if (kind === 'set') demand(caller, 'name.set', name)
   else demandToWrite(caller, cell.tree, name)
-  const { cid, bytes, files } = choose(history, { at, back: back > 0 || at !== undefined ? back : 1 })
+  const { cid, number, bytes, files } = choose(history, { at, back: back > 0 || at !== undefined ? back : 1 })
+  if (kind === 'set') refuseUnread(cell.tree, name, cid, number)
   if (kind === 'set') return (await node.api.call(route.setName, { name, cid, was, allowEmpty: true }, asker)).document
   await migration.convert(name, signal)
   const { min, max } = newestOf(cell.tree, name)?.terms ?? {}

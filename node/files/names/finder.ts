@@ -3,7 +3,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { callCell } from '../../mesh/calls/index.ts'
 import { isCellAway, readsOf, untilUpdated, type PinDocument, type PinReads, type Resolved } from '../pins/index.ts'
-import { choose, demandToRead, historyOf, mayRead, type History } from './history.ts'
+import { choose, demandAsSpelt, demandToRead, historyOf, mayRead, visibleTo, type History } from './history.ts'
 import { notesOf } from './migration/notes.ts'
 import { isSetName } from './model.ts'
 import type { OwnNames } from './own-names.ts'
@@ -95,7 +95,12 @@ export class Finder {
     const own: Pick<PinReads, 'list'> = { list: (filter, page) => pins.list({ ...filter, local: true }, page, signal) }
     const ask = async (): Promise<Resolved | undefined> => {
       const params = { text, ...(at !== undefined && { at }), stale: stale === true, mayBeOld: mayBeOld === true }
-      const found = await callCell(this.#node, findName, params, { signal })
+      const found = await callCell(
+        this.#node,
+        findName,
+        { ...params, withoutAdded: !mayRead(caller, 'added', '') },
+        { signal },
+      )
       if (found === null || (found.kind !== 'set' && !mayRead(caller, found.kind, ''))) return undefined
       demandToRead(caller, found.kind, found.name ?? '')
       return found.kind === 'set' ? found : ((await this.#waiting(question)) ?? found)
@@ -140,13 +145,14 @@ export class Finder {
     if (whole !== undefined) return { path: [whole, ...below].join('/'), kind: 'pin' }
     for (const reading of readingsOf(text)) {
       const history = await find(reading.name)
+      if (history?.kind === 'set' && !seesPins && !mayRead(caller, 'set', history.name)) demandAsSpelt(caller, text)
       if (history?.kind === 'set') demandToRead(caller, 'set', history.name)
       // An added name never hides a cell.
       else if (!seesPins || (this.#isOfCell(text) && reading.below.length > 0)) continue
       const waiting = history?.kind === 'set' ? undefined : await this.#waiting(question, [reading])
       if (waiting !== undefined) return waiting
       if (history === undefined || (history.kind === 'added' && this.#isOfCell(text))) continue
-      const { cid, number } = choose(history, { back: reading.back, at })
+      const { cid, number } = choose(visibleTo(caller, history), { back: reading.back, at })
       return {
         path: [cid, ...reading.below].join('/'),
         kind: history.kind,

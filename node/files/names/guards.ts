@@ -1,8 +1,10 @@
-// Decides what an `add` may do to a name (docs/features/names.md, "Guards"). These functions only read the state.
-import { askedOf, strongestTerms, type Terms, type Tree } from '../../../consensus/cell-state/index.ts'
+// Decides what an `add`, a revert or an import may do to a name (docs/features/names.md, "Guards"). These functions only read the state.
+import { askedOf, pinOf, strongestTerms, type Terms, type Tree } from '../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { includesCell } from '../../base/host/audience.ts'
 import { audienceOf } from '../../mesh/shares/index.ts'
-import { termsOf } from '../pins/index.ts'
+import { grantsOn, isWhollyPublic, namesOn, newestOfSet, publishesAll, termsOf } from '../pins/index.ts'
 import { isSetName, nameIn, namesIn, type Keep, type Name, type Version } from './model.ts'
 import { withoutStep } from './spelling.ts'
 
@@ -59,6 +61,35 @@ export function refuseMistake(tree: Tree, newest: Pick<Version, 'cid' | 'files'>
   throw new CodedError('E_NAME_GUARDED', `${name} was not changed, because it ${why} and has come from ${cameFrom}`, {
     hint: `give another --name to keep the two apart, or --name with this name to make the next version of it`,
   })
+}
+
+/**
+ * Going back must not hand a name's readers an earlier version that has been kept from them.
+ *
+ * @param chosen - the number of that version, which has no row yet if the migration has still to convert it
+ * @throws {CodedError} E_NAME_GUARDED
+ */
+export function refuseUnread(tree: Tree, name: string, cid: string, chosen?: number): void {
+  const listed = Array.from(
+    namesOn(tree, cid).filter((claim) => claim.name === name),
+    ({ number }) => number,
+  )
+  if (chosen !== undefined) listed.push(chosen)
+  if (listed.length === 0 || !isSetName(tree, name) || newestOfSet(tree, name) === cid) return
+  const number = Math.max(...listed)
+  const wasPublic = number >= (nameIn(tree, name)?.publicSince ?? Infinity)
+  const publishes = publishesAll(tree, `@${name}`) && !wasPublic && !isWhollyPublic(tree, cid)
+  const readers = grantsOn(tree, pinOf(tree, cid)).flatMap(({ audience, isDirect }) => (isDirect ? [] : audience))
+  const others = wasPublic ? [] : audienceOf(tree, 'name', name).filter((cell) => !includesCell(readers, cell))
+  if (!publishes && others.length === 0) return
+  const since = publishes ? 'became public' : `was shared with ${others.join(', ')}`
+  throw new CodedError(
+    'E_NAME_GUARDED',
+    `${name} was not changed, because version ${number} is from before it ${since}`,
+    {
+      hint: suggest`if its readers may have that version, run ${command('name set', [name, cid], { if: 'chosen' })}`,
+    },
+  )
 }
 
 /** The same bytes under the same name never expire sooner. Only their own source can lower their copies. */

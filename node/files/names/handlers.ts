@@ -5,7 +5,7 @@ import { serve, type Handler } from '../../base/http/serve.ts'
 import { shareOf } from '../../mesh/shares/index.ts'
 import { namesOf, plainName } from '../pins/index.ts'
 import type { CellNames } from './cell-names.ts'
-import { keepText, mayRead, rowOf, type History } from './history.ts'
+import { keepText, mayRead, rowOf, visibleTo, type History } from './history.ts'
 import type { Ipns } from './ipns/service.ts'
 import type { NameProofs } from './proofs.ts'
 import type { Resolver } from './resolver.ts'
@@ -62,7 +62,8 @@ export function reading(route: typeof routes, parts: NameParts): Handler[] {
     serve(route.exportNames, async function* ({ params, caller }) {
       const { exportRows } = await import('./transfer.ts')
       if (params.stale !== true) await inCell().cell.read()
-      for (const row of exportRows(inCell().cell.tree)) if (mayRead(caller, row.kind ?? 'set', row.name)) yield row
+      for (const row of exportRows(inCell().cell.tree, mayRead(caller, 'added', '')))
+        if (mayRead(caller, row.kind ?? 'set', row.name)) yield row
     }),
   ]
 }
@@ -74,7 +75,7 @@ function listing(route: typeof routes, parts: NameParts): Handler {
     if (params.stale !== true) await cell.read()
     const start = params.start && usualName(params.start)
     const { found, next } = await own.page({ ...params, start }, (kind, name) => mayRead(caller, kind, name), signal)
-    const listed = found.map((history) => entryOf(parts, history))
+    const listed = found.map((history) => entryOf(parts, visibleTo(caller, history)))
     const entries = params.copies ? await (await import('./shared-names.ts')).withTotals(node, listed, signal) : listed
     if (params.sharing !== true) return { entries, next, names: authorsOf(node, entries) }
     const { sharedBy, withTotal } = await import('./shared-names.ts')

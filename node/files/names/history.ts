@@ -4,11 +4,12 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
-import { timeOf, type HistoryPage, type VersionRow } from '../pins/index.ts'
+import { plainName, timeOf, type HistoryPage, type VersionRow } from '../pins/index.ts'
 import type { Keep, Version } from './model.ts'
+import { isExplicit } from './spelling.ts'
 
 export type Listed = Pick<Version, 'cid' | 'by' | 'time'> & {
-  [Key in 'number' | 'bytes' | 'files' | 'terms']?: Version[Key] | undefined
+  [Key in 'number' | 'bytes' | 'files' | 'terms' | 'isSet']?: Version[Key] | undefined
 }
 
 export interface History {
@@ -16,6 +17,8 @@ export interface History {
   kind: 'added' | 'set'
   count: number
   keep?: Keep | undefined
+  /** It may have versions that only a plain `add` has made. */
+  wasAdded?: boolean | undefined
   /** Yields the newest first. @param from - the highest number */
   versions(from?: number): IteratorObject<Listed, undefined>
 }
@@ -107,3 +110,25 @@ export const mayRead = (caller: Caller, kind: string, name: string): boolean =>
   mayAccess(caller, ...rightToRead(kind, name))
 export const demandToRead = (caller: Caller, kind: string, name: string): void =>
   demand(caller, ...rightToRead(kind, name))
+
+/** Checks the right to a text as it is spelt, so that a refusal does not tell whether the name exists. */
+export function demandAsSpelt(caller: Caller, text: string): void {
+  demandToRead(caller, isExplicit(text) ? 'set' : 'pin', plainName(text.trim()))
+}
+
+export function withoutPinRead(caller: Caller): Caller {
+  return { ...caller, may: (action, resource) => action !== 'pin.read' && mayAccess(caller, action, resource) }
+}
+
+/** The right to set a name must not open the files that were added under it before, so those keep the rights of pins. */
+export function visibleTo(caller: Caller, history: History): History {
+  if (history.kind === 'added' || !history.wasAdded || mayRead(caller, 'added', history.name)) return history
+  const versions = (from?: number) => history.versions(from).filter(({ isSet }) => isSet !== false)
+  return {
+    ...history,
+    versions,
+    get count() {
+      return versions().reduce((count) => count + 1, 0)
+    },
+  }
+}

@@ -56,6 +56,8 @@ export const nameSchema = z.strictObject({
     .string()
     .regex(/^[\x21-\x7e]{1,160}$/)
     .exactOptional(),
+  /** The first version that has been public, while a public pin follows the name. */
+  publicSince: whole.exactOptional(),
   /** The cells that are to keep the newest version, until the cell has recorded their copies. */
   keepers: z.array(cellSchema).max(16).exactOptional(),
   /** When the name next has copies to ask for or versions to drop, in Unix milliseconds. */

@@ -59,7 +59,7 @@ export class OwnNames {
       yield* newer.filter(({ number }) => number! <= from)
       yield* versionsOf(tree, name, from)
     }
-    return { name, kind, count: (row?.count ?? 0) + newer.length, keep: row?.keep, versions }
+    return { name, kind, count: (row?.count ?? 0) + newer.length, keep: row?.keep, wasAdded: row?.wasAdded, versions }
   }
 
   /** Returns the names in the order of their ids. */
@@ -91,12 +91,7 @@ export class OwnNames {
    * @throws {CodedError} E_NAME_UNKNOWN, with the name that is most like it
    */
   refuse(name: string, cells: readonly string[] = []): never {
-    const nearest = this.nearest(name)
-    throw new CodedError(
-      'E_NAME_UNKNOWN',
-      `nothing is called ${name} in this cell${cells.length === 0 ? '' : `, and the other cells are called ${someOf(cells)}`}`,
-      nearest === undefined ? { hint: '`kairos name ls` lists the names' } : suggestName(nearest),
-    )
+    throw unknownName(name, cells, this.nearest(name))
   }
 
   /** Searches the names with the same beginning, or else the first names in order. */
@@ -114,6 +109,14 @@ export class OwnNames {
     }
     return undefined
   }
+}
+
+export function unknownName(name: string, cells: readonly string[], nearest?: string): CodedError {
+  return new CodedError(
+    'E_NAME_UNKNOWN',
+    `nothing is called ${name} in this cell${cells.length === 0 ? '' : `, and the other cells are called ${someOf(cells)}`}`,
+    nearest === undefined ? { hint: '`kairos name ls` lists the names' } : suggestName(nearest),
+  )
 }
 
 const byId = (one: string, other: string): number => (idOf(one) < idOf(other) ? -1 : 1)

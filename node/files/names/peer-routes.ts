@@ -7,6 +7,9 @@ import { anyName, sharedRow } from './schemas.ts'
 
 export const MAX_LISTED = 256
 
+/** A token does not travel with these calls, so a light node says whether its caller may read what was added. */
+const withoutAdded = z.boolean().exactOptional()
+
 export const listSharedNames = definePeerRoute({
   name: 'names/shared',
   from: 'mesh',
@@ -23,7 +26,7 @@ export const findName = definePeerRoute({
   need: ['name.read', 'pin.read'],
   isRepeatable: true,
   summary: 'Resolves a name, a label or the beginning of a CID for a light node, or returns null.',
-  params: z.strictObject({ text: cidPath, at: atParam, stale: z.boolean(), mayBeOld: z.boolean() }),
+  params: z.strictObject({ text: cidPath, at: atParam, stale: z.boolean(), mayBeOld: z.boolean(), withoutAdded }),
   maxBytes: 32_768,
   answers: { document: resolved.nullable() },
 })
@@ -42,6 +45,7 @@ export const askHistory = definePeerRoute({
     back: count.exactOptional(),
     at: atParam,
     stale: z.boolean().exactOptional(),
+    withoutAdded,
     proved: z.strictObject({ cid: z.string().max(256), time: count }).exactOptional(),
   }),
   answers: { document: historyPage.nullable() },

@@ -11,6 +11,7 @@ import {
   ClaimEdit,
   described,
   hasNotes,
+  namesOfPin,
   namesOn,
   newestOfSet,
   OWNER,
@@ -25,6 +26,7 @@ import {
   type VersionOutcome,
 } from '../pins/index.ts'
 import { isOthers, setNameMeant } from './guards.ts'
+import { mayRead } from './history.ts'
 import { isSetName, nameIn, namesIn, newestOf, versionIn, versionsOf } from './model.ts'
 import { usualName } from './spelling.ts'
 import type { CellNames } from './cell-names.ts'
@@ -117,7 +119,8 @@ export class VersionsOfPins implements PinVersions {
       await migration.convert(name, signal)
       const description = descriptionFor(this.#names, caller, cid, request, claimant === undefined)
       const terms = termsFor(cid, request)
-      const outcome = await versions.add({ ...added, name, cid, by, claimant, terms, description, vet })
+      const hidesSource = !mayRead(caller, 'added', name)
+      const outcome = await versions.add({ ...added, name, cid, by, claimant, terms, description, hidesSource, vet })
       await this.#noteDeadline(outcome, terms?.expires)
       // The leader drops what has to wait for the copies of the new version.
       const dropped = await upkeep.settle(name, signal).catch(() => 0)
@@ -198,8 +201,11 @@ export class VersionsOfPins implements PinVersions {
     const [names, known] = [new Set(given.map(usualName)), new Set(namesOn(cell.tree, cid).map(({ name }) => name))]
     const { min, max } = pinOf(cell.tree, cid)?.asked ?? {}
     const request = JSON.parse(JSON.stringify({ min, max, expires: pinOf(cell.tree, cid)?.expires })) as PinRequest
+    // The caller knows only the names that the pin's document shows, and must not drop the others by leaving them out.
+    const pin = pinOf(cell.tree, cid)
+    const shown = new Set(Object.keys((pin && namesOfPin(cell.tree, pin).added) ?? {}))
     for (const name of names.difference(known)) await this.add(cid, { name }, request, signal)
-    for (const name of known.difference(names)) await this.drop(cid, { name }, signal)
+    for (const name of shown.difference(names)) await this.drop(cid, { name }, signal)
     return true
   }
 

@@ -14,7 +14,16 @@ import {
   type Resolved,
 } from '../pins/index.ts'
 import { Finder, labelled, type Question } from './finder.ts'
-import { demandToRead, historyOf, mayRead, pageOf, type Choice, type History } from './history.ts'
+import {
+  demandAsSpelt,
+  demandToRead,
+  historyOf,
+  mayRead,
+  pageOf,
+  visibleTo,
+  type Choice,
+  type History,
+} from './history.ts'
 import { addressOf, ipnsPath, keyIn } from './ipns/address.ts'
 import type { IpnsResolver } from './ipns/resolver.ts'
 import { isSetName } from './model.ts'
@@ -94,7 +103,7 @@ export class Resolver {
     const { text, at, caller, signal } = question
     const found = await this.#find(question)
     if (found === undefined) {
-      demandToRead(caller, isExplicit(text) ? 'set' : 'pin', plainName(text.trim()))
+      demandAsSpelt(caller, text)
       signal.throwIfAborted()
       return this.#refuse(text)
     }
@@ -203,7 +212,8 @@ export class Resolver {
       kind === 'set' && demandToRead(caller, kind, name),
       mayRead(caller, kind, name)
     )
-    const shown = (history: History | undefined) => (history && isShown(history) ? pageOf(history, paging) : undefined)
+    const shown = (history: History | undefined) =>
+      history && isShown(history) ? pageOf(visibleTo(caller, history), paging) : undefined
     if (this.#own !== undefined) {
       if (!stale) await cellState!.read()
       return shown(await this.#own.history(name, asker.signal))
@@ -217,7 +227,7 @@ export class Resolver {
       const page = await callCell(
         this.#node,
         askHistory,
-        JSON.parse(JSON.stringify({ name, stale, ...paging })) as never,
+        JSON.parse(JSON.stringify({ name, stale, ...paging, withoutAdded: !mayRead(caller, 'added', name) })) as never,
         { signal },
       )
       return page !== null && isShown(page) ? page : undefined

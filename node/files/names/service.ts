@@ -15,6 +15,7 @@ import { CellNames } from './cell-names.ts'
 import { NAME } from './commands.ts'
 import { createFollowing, isForeignName, type MakeSet } from './follow-service.ts'
 import type { NameParts } from './handlers.ts'
+import { mayRead, withoutPinRead } from './history.ts'
 import type { IpnsNames } from './ipns/lookup.ts'
 import { createIpns } from './ipns/service.ts'
 import { isSetName } from './model.ts'
@@ -141,7 +142,8 @@ function makingSet(inCell: () => CellNames): MakeSet {
     const { node, cell, own } = inCell()
     await cell.read()
     if (isSetName(cell.tree, name)) return
-    const { cid } = (await own.history(name, asker.signal))?.versions().next().value ?? own.refuse(name)
+    const history = mayRead(asker.caller, 'added', name) ? await own.history(name, asker.signal) : undefined
+    const { cid } = history?.versions().next().value ?? own.refuse(name)
     requireSettable(name)
     await node.api.call((await import('./routes.ts')).setName, { name, cid, was: cid }, asker)
   }
@@ -211,9 +213,12 @@ function servePeers(node: NodeContext, resolver: Resolver): Handler[] {
     ),
     servePeer(
       findName,
-      async ({ params, caller, signal }) => (await resolver.finder.find({ ...params, caller, signal })) ?? null,
+      async ({ params: { withoutAdded, ...params }, caller, signal }) =>
+        (await resolver.finder.find({ ...params, caller: withoutAdded ? withoutPinRead(caller) : caller, signal })) ??
+        null,
     ),
-    servePeer(askHistory, async ({ params, caller, signal }, peer) => {
+    servePeer(askHistory, async ({ params: { withoutAdded, ...params }, caller: own, signal }, peer) => {
+      const caller = withoutAdded ? withoutPinRead(own) : own
       const { name, proved: _proved, ...paging } = params
       const isOfCell = peer.cell === node.membership.self.cell && READERS.includes(peer.role)
       if (isOfCell) return (await resolver.ofOwnCell(name, paging, { caller, signal })) ?? null

@@ -38,6 +38,7 @@ import {
 } from '../pins/index.ts'
 import type { CellNames } from './cell-names.ts'
 import { isForeignName } from './follow-service.ts'
+import { mayRead } from './history.ts'
 import { keepersOf } from './keepers.ts'
 import { setValue } from './migration/values.ts'
 import { isModel, requireModelRights } from './model-names.ts'
@@ -62,6 +63,7 @@ export interface NameChange {
   by: string
   /** What the name stood for before. */
   was: string | null
+  wasSet: boolean
   version?: VersionOutcome
   heldBack?: string
 }
@@ -98,16 +100,14 @@ export async function moveName(
   const isNumbered = !isModel(cell.tree, name) && (await migration.isPossible())
   if (isNumbered) await migration.convert(name, signal)
   if (params.keep !== undefined) await requireMayKeep(names, name, caller)
-  const [was, meant] = [
-    newestOfSet(cell.tree, name) ?? null,
-    (await own.history(name, signal))?.versions().next().value?.cid ?? null,
-  ]
+  const [was, seesAdded] = [newestOfSet(cell.tree, name) ?? null, mayRead(caller, 'added', name)]
+  const meant = seesAdded ? ((await own.history(name, signal))?.versions().next().value?.cid ?? null) : was
   // Of two who change a name at once, one is refused.
   const vet = (): void => {
     const isExpected =
       params.was === undefined ||
       (params.was === 'none' ? was === null : pinCidOf(parsePath(params.was).root) === meant)
-    if ((newestOfSet(cell.tree, name) ?? null) !== was || !isExpected) throw nameChanged(names, name)
+    if ((newestOfSet(cell.tree, name) ?? null) !== was || !isExpected) throw nameChanged(names, name, seesAdded)
   }
   vet()
   const before = shareOf(cell.tree, KIND, name)?.audience ?? []
@@ -118,7 +118,7 @@ export async function moveName(
   const kept = [
     ...new Set([...keepersOf(cell.tree, name, was ?? undefined), ...(nameIn(cell.tree, name)?.keepers ?? [])]),
   ]
-  const former = keepers ? keepersOf(cell.tree, name, cid).filter((one) => !keepers.includes(one)) : []
+  const former = keepersOf(cell.tree, name, cid).filter((one) => !includesCell(keepers ?? audience ?? before, one))
   const move = {
     name,
     cid,
@@ -137,6 +137,7 @@ export async function moveName(
     cid,
     by,
     was: was ?? (meant === cid ? null : meant),
+    wasSet: was !== null,
     version: { ...version, ...told },
     ...(heldBack && { heldBack }),
   }
@@ -164,7 +165,13 @@ async function addVersion(names: CellNames, move: Move, params: Params, asker: A
     { allocations: [node.membership.self.peerId], ...request },
     mayDescribe,
   )
-  const about = { ...(added.bytes === undefined && (await sizeOf(names, cid, signal))), ...added, keep, allowEmpty }
+  const about = {
+    ...(added.bytes === undefined && (await sizeOf(names, cid, signal))),
+    ...added,
+    keep,
+    allowEmpty,
+    hidesSource: !mayRead(caller, 'added', name),
+  }
   const version = await versions.add({ ...about, name, cid, by, terms, description, vet, set: { audience, keepers } })
   // The leader finishes what cannot be done now.
   const dropped = await upkeep.settle(name, signal).catch(() => 0)
@@ -276,9 +283,9 @@ async function sizeOf(
   return stat.blocks === 1 ? { bytes: 0, files: 0 } : { bytes: stat.dagSize }
 }
 
-export function nameChanged({ node, cell }: CellNames, name: string): CodedError {
+export function nameChanged({ node, cell }: CellNames, name: string, seesAdded = true): CodedError {
   const [cid, by, time] = (isSetName(cell.tree, name) ? agreedNames.get(cell.tree, name)![0] : undefined) ?? []
-  const now = cid === undefined ? newestOf(cell.tree, name) : { cid, by: by!, time: time! }
+  const now = cid !== undefined ? { cid, by: by!, time: time! } : seesAdded ? newestOf(cell.tree, name) : undefined
   if (now === undefined)
     return new CodedError('E_NAME_CHANGED', `nothing is called ${name} now; nothing was changed`, {
       hint: 'to create it as a new name, use --was none',

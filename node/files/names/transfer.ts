@@ -3,11 +3,11 @@ import { CID } from 'multiformats/cid'
 import { pinOf, requestOf, type Tree } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { PRIVATE } from '../../base/host/audience.ts'
-import { setShare, shareOf } from '../../mesh/shares/index.ts'
+import { audienceOf, setShare } from '../../mesh/shares/index.ts'
 import { agreedNames, editClaims, follows, pinCidOfText, SET_APART, timeOf, type NameValue } from '../pins/index.ts'
 import type { CellNames } from './cell-names.ts'
 import { NAME, nameSet } from './commands.ts'
-import { setNameMeant } from './guards.ts'
+import { refuseUnread, setNameMeant } from './guards.ts'
 import { keepText, rowOf } from './history.ts'
 import { isKept, unnumberedValues } from './migration/values.ts'
 import { isSetName, namesIn, newestOf, versionsOf } from './model.ts'
@@ -17,10 +17,13 @@ import { KIND } from './sharing.ts'
 import { usualName } from './spelling.ts'
 
 /** A long history takes several rows, of which that with the oldest versions comes first. */
-export function* exportRows(tree: Tree): Generator<NameExportRow> {
+export function* exportRows(tree: Tree, withAdded = true): Generator<NameExportRow> {
   for (const { name, keep } of namesIn(tree)) {
     const kind = isSetName(tree, name) ? 'set' : 'added'
-    const left = Array.from(versionsOf(tree, name), rowOf)
+    const left = Array.from(
+      versionsOf(tree, name).filter(({ isSet }) => isSet || withAdded),
+      rowOf,
+    )
     while (left.length > 0) {
       const versions = left.splice(-EXPORTED_AT_ONCE)
       const hasNewer = left.length > 0 || unnumberedValues(tree, name).length > 0
@@ -71,6 +74,7 @@ async function importRow(names: CellNames, row: NameExportRow, signal: AbortSign
   const before = (await own.history(name, signal))?.versions().next().value
   const newest = row.versions[0]!
   const cid = pinCidOfText(newest.cid)
+  if (kind === 'set' && !row.hasNewer) refuseUnread(cell.tree, name, cid)
   const isReplaced =
     before !== undefined && before.cid !== cid && !row.hasNewer && Date.parse(newest.time) <= before.time
   const keepsFollowed = isReplaced && follows.get(cell.tree, name) !== undefined
@@ -106,7 +110,8 @@ async function importVersions(
 ): Promise<void> {
   const { name, kind, keep, hasNewer } = row
   await migration.convert(name, signal)
-  const isSeen = kind === 'set' && (shareOf(cell.tree, KIND, name) ?? follows.get(cell.tree, name)) !== undefined
+  const isSeen =
+    kind === 'set' && (audienceOf(cell.tree, KIND, name).length > 0 || follows.get(cell.tree, name) !== undefined)
   const last = newestOf(cell.tree, name)
   for (const [at, { number, by, bytes, files, ...version }] of [...row.versions.entries()].reverse()) {
     const [cid, time, isNewest] = [pinCidOfText(version.cid), Date.parse(version.time), at === 0 && !hasNewer]

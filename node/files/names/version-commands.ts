@@ -182,6 +182,7 @@ export const versionAdd = defineCommand({
         audience: z.array(cellSchema).max(MAX_CELLS).exactOptional(),
         keepers,
         dropsPrevious: z.literal(true).exactOptional(),
+        isPublic: z.boolean().exactOptional(),
       })
       .exactOptional(),
   },
@@ -218,6 +219,8 @@ export const versionAdd = defineCommand({
     if (fields.source !== undefined) row.source = fields.source
     if (fields.keep === null) delete row.keep
     else if (fields.keep !== undefined) row.keep = fields.keep
+    if (set?.isPublic) row.publicSince ??= (previous?.cid === was ? previous : version).number
+    else delete row.publicSince
     if (set?.keepers?.length) row.keepers = set.keepers
     else delete row.keepers
     if (row.keep !== undefined || row.keepers !== undefined) row.dueAt = 0

@@ -9,6 +9,7 @@ import {
   follows,
   newestOfSet,
   parseKeep,
+  publishesAll,
   type Addition,
   type Description,
   type VersionOutcome,
@@ -35,6 +36,8 @@ export interface NextVersion extends Loose<Addition> {
   /** A version that is brought over from elsewhere has a time already, and perhaps a number. */
   past?: { time: number; number?: number | undefined }
   set?: { audience?: Audience | undefined; keepers?: readonly string[] | undefined }
+  /** The caller may not learn where the earlier version came from. */
+  hidesSource?: boolean
   /** It sees the state on which the version is planned, and throws to refuse it. */
   vet?: () => void
   /** Nothing is proposed if it returns false for that state. */
@@ -90,7 +93,8 @@ export class Versions {
       if (next.isWanted?.() === false) return undefined
       const [newest, before] = [newestOf(tree, name), otherSource(row, source)]
       const was = isSetName(tree, name) ? newestOfSet(tree, name)! : null
-      const cameFrom = before && `${before.path}${before.node === by ? '' : ` on ${this.#nameOf(before.node)}`}`
+      const place = before && `${before.path}${before.node === by ? '' : ` on ${this.#nameOf(before.node)}`}`
+      const cameFrom = place && next.hidesSource ? 'another place' : place
       const current = was === null || was === newest?.cid ? newest : { cid: was }
       if (past === undefined)
         refuseMistake(tree, current, { ...next, keep, cameFrom, shares: Boolean(next.set?.audience?.length) })
@@ -103,7 +107,7 @@ export class Versions {
         follows.get(tree, name) !== undefined && keep === undefined && row?.keep === undefined && newest?.isSet
           ? true
           : undefined
-      const set = next.set && { ...next.set, was, dropsPrevious }
+      const set = next.set && { ...next.set, was, dropsPrevious, isPublic: publishesAll(tree, `@${name}`) }
       const ends = [ADDING, ...(set ? [byAdding(name)] : [])]
       const version = { cid, by, claimant, bytes, files, terms, ...past }
       return requestOf(

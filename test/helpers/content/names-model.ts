@@ -47,9 +47,7 @@ export class NamesModel {
   }
 
   readersOf(cid: string): string[] {
-    return READERS.filter((cell) =>
-      this.names.keys().some((text) => this.readableBy(cell, text).some((version) => version.cid === cid)),
-    )
+    return READERS.filter((cell) => this.#mayRead(cell, cid))
   }
 
   readableBy(cell: string, text: string): Version[] {
@@ -80,13 +78,15 @@ export class NamesModel {
 
   share(text: string, audience: string[]): void {
     const name = this.names.get(text)!
-    const cells = READERS.filter((cell) => audience.includes(cell) || audience.includes('mesh'))
+    // `mesh` stands for the cells that may yet join.
+    const cells = [...READERS, 'mesh'].filter((cell) => audience.includes(cell) || audience.includes('mesh'))
     name.readers = new Map(cells.map((cell) => [cell, name.readers.get(cell) ?? name.versions[0].number]))
   }
 
   revert(text: string, back: number, isLimited: boolean): void {
     const name = this.#mine(text, isLimited)
     const { cid } = name.versions[back] ?? refuse('E_VERSION_UNKNOWN')
+    if (name.readers.keys().some((cell) => !this.#mayRead(cell, cid))) refuse('E_NAME_GUARDED')
     if (name.isSet) this.set(text, cid, {})
     else this.#write(text, cid, { isLimited })
   }
@@ -168,6 +168,10 @@ export class NamesModel {
     name.isLimited &&= isLimited
     name.keep = keep ?? name.keep
     this.#prune(text)
+  }
+
+  #mayRead(cell: string, cid: string): boolean {
+    return this.names.keys().some((text) => this.readableBy(cell, text).some((version) => version.cid === cid))
   }
 
   #mine(text: string, isLimited: boolean): Name {

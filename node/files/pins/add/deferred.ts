@@ -57,7 +57,12 @@ export class DeferredPins {
       // Nobody is there to hear of a guard, so the content gets a name of its own, which `doctor` tells.
       await pin(added === undefined ? options : { ...plain, added }).catch((error: unknown) => {
         if (codeOf(error) !== 'E_NAME_GUARDED') throw error
-        return pin({ ...plain, added: { ...added, name: SET_APART + added!.name! } })
+        // That name keeps all its versions, and no guard may refuse it, or the content would wait for ever.
+        const { keep: _keep, ...about } = added!
+        return pin({
+          ...plain,
+          added: { ...about, name: SET_APART + about.name!, isNameGiven: true, allowEmpty: true },
+        })
       })
       return true
     }
