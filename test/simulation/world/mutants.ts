@@ -24,6 +24,10 @@ export const MUTANTS: Record<string, Mutant> = {
     changes: [['node/files/names/keepers.ts', 'if (!isSetName(tree, name)) return false', 'return false']],
     check: /gives up a data set too early/,
   },
+  'versions-share-a-claim': {
+    changes: [['node/files/pins/claims/version-claims.ts', /\/\$\{descending\(number\)\}`/, '/0`']],
+    check: /a listed version is not kept/,
+  },
   'doctor-always-content': {
     changes: [['node/mesh/cell/checks.ts', '?? leadership(parts, cell, nameOf)', "?? good('cell', 'fine')"]],
     check: /doctor looks healthier/,

@@ -48,6 +48,8 @@ export class World {
   }
   /** The kinds of the steps since the last checks. */
   readonly happened = new Set<string>()
+  /** The CIDs that the operators have unpinned on the advice of `doctor`. */
+  readonly givenUp = new Set<string>()
   /** The steps that have begun since the last checks. The first one, while it is alone, meets a healthy mesh. */
   stepsBegun = 0
   meshId = ''

@@ -29,8 +29,7 @@ interface Pin {
 
 export function createFeature(world: World): Feature {
   const pins = new Set<Pin>()
-  /** The CIDs that the operators have unpinned on the advice of `doctor`. */
-  const givenUp = new Set<string>()
+  const { givenUp } = world
   /** The CIDs whose removal was typed, whatever the answer was. */
   const unpinned = new Set<string>()
   let losses = 0
