@@ -11,8 +11,10 @@ import {
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 import { claimantOf } from './claims/claims.ts'
+import { namesOn } from './claims/version-claims.ts'
 import type { Census } from './copies/census.ts'
 import type { CellPinHealth, PinHealth } from './health.ts'
+import { newestOfSet } from './marks/name-readers.ts'
 
 /** A pin that is fetched gets a block every few seconds; without any for so long, something is wrong. */
 const LONGEST_IDLE_MS = 300_000
@@ -39,9 +41,12 @@ const IF_LOST = { if: 'content-lost' } as const
 const removePin = (cid: string): Action => command('pin rm', [cid, '--all-claims'], IF_LOST)
 const counted = (count: number, noun = 'pin'): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
-/** `pin rm` alone does not end the loss of a folder's version or of kept readings. */
+/** `pin rm` alone does not end the loss of a folder's version, of kept readings, or of the newest version of a set name. */
 function adviseOnLoss(tree: Tree | undefined, cid: string): Advice {
   const remove = suggest`if the content is gone for good, run ${removePin(cid)}`
+  const set = tree && namesOn(tree, cid, 'set').find(({ name }) => newestOfSet(tree, name) === cid)?.name
+  if (set !== undefined)
+    return suggest`it is the newest version of ${set}; if it is gone for good, go back with ${command('name revert', [set], IF_LOST)} and then run ${removePin(cid)}, or remove the name and all its versions with ${command('name rm', [set], IF_LOST)}`
   const pin = tree && pinOf(tree, cid)
   const claimants = pin ? storedClaims(tree, pin).map(({ by, expires }) => ({ ...claimantOf(by), expires })) : []
   const record = claimants.find(({ kind }) => kind === 'readings')?.id

@@ -1,7 +1,8 @@
 import { expect } from 'chai'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { versionsOf } from '../../../../node/files/names/model.ts'
-import { keepVersions, removeName, renameName, setName } from '../../../../node/files/names/routes.ts'
+import { keepVersions, removeName, renameName, revertName, setName } from '../../../../node/files/names/routes.ts'
+import { checkPins } from '../../../../node/files/pins/checks.ts'
 import { NamesCell, NamesMember, signalOf } from '../../../helpers/content/names-cell.ts'
 import { Crashed, Fuse } from '../../../helpers/storage/memory-sublevel.ts'
 import { Dice } from '../../../simulation/dice.ts'
@@ -71,6 +72,25 @@ describe('the versions of a name', () => {
     }
     await member.call(keepVersions, { name: 'log', keep: '30d' })
     expect(numbers('log')).to.deep.equal([5, 4])
+  })
+
+  it('can be given up as doctor says when the newest of a set name is lost', async () => {
+    for (const cid of [1, 2].map(cidOf)) {
+      cell.stored.add(cid)
+      await member.call(setName, { name: 'site', cid })
+    }
+    const health = async () => ({
+      failed: { count: 1, first: { cid: cidOf(2), reason: null } },
+      underWay: { count: 0 },
+    })
+    const [{ remedy }] = await checkPins({
+      pins: { health, deferred: { findings: async () => [] } },
+      cellState: member,
+    })
+    expect(remedy).to.match(/name revert site.*pin rm \w+ --all-claims.*name rm site/)
+    await member.call(revertName, { name: 'site' })
+    await member.pins.remove(cidOf(2), signalOf(), { allClaims: true, dropsVersions: true })
+    expect(numbers('site')).to.deep.equal([3, 1])
   })
 
   it('take over the claim of a note also if the name that was set apart is changed first', async () => {
