@@ -30,6 +30,8 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   jobs: async () => (await import('./compute/jobs.ts')).benchJobs,
   functions: async () => (await import('./compute/functions.ts')).benchFunctions,
   names: async () => (await import('./content/names.ts')).benchNames,
+  namewrites: async () => (await import('./content/name-writes.ts')).benchNameWrites,
+  manynames: async () => (await import('./content/name-writes.ts')).benchManyNames,
   access: async () => (await import('./access.ts')).benchAccess,
   kv: async () => (await import('./cell/kv.ts')).benchKv,
   registers: async () => (await import('./cell/registers.ts')).benchRegisters,
