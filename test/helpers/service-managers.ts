@@ -4,6 +4,12 @@ import { delimiter, join } from 'node:path'
 const STAND_IN = `#!/bin/sh
 echo "\${0##*/} $*" >>"$HOME/calls"
 [ ! -e "$HOME/refusal" ] || { cat "$HOME/refusal" >&2; exit 1; }
+# launchd still lists an agent for a moment after its bootout.
+case "\${0##*/} $1" in
+  'launchctl bootout') touch "$HOME/stopping" "$HOME/unloaded" ;;
+  'launchctl bootstrap') [ ! -e "$HOME/stopping" ] && rm -f "$HOME/unloaded" ;;
+  'launchctl print') case $2 in */*/*) rm "$HOME/stopping" 2>/dev/null || [ ! -e "$HOME/unloaded" ] ;; esac ;;
+esac
 `
 
 /** Makes a home directory with stand-ins for the service managers, so that no test touches those of the machine. */

@@ -1,5 +1,5 @@
 import { realpath } from 'node:fs/promises'
-import { Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml'
+import { Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from 'yaml'
 import { CodedError, codeOf, messageOf, isCase } from '../../../protocols/shared/errors.ts'
 import { writeFileDurable } from '../storage/files.ts'
 import { isMissing, storageError } from '../storage/storage-error.ts'
@@ -9,6 +9,9 @@ import { parseConfig } from './parse.ts'
 import type { Config, Schema } from './schema.ts'
 import { WRAPPER } from './source-file.ts'
 import { fromText } from './text.ts'
+
+const ODD = String.raw`[\u00a0\u2000-\u200b\u202f\u2060\u3000]`
+const ODD_SPACE = new RegExp(String.raw`(?<=^|^-|:|\n *)${ODD}|${ODD}(?=$|[#:])`)
 
 /** A configuration file with its comments. */
 export class ConfigDocument {
@@ -40,6 +43,14 @@ export class ConfigDocument {
   static parse(schema: Schema, text: string, file: string): ConfigDocument {
     const lines = new LineCounter()
     const yaml = parseDocument(text, { lineCounter: lines, prettyErrors: false })
+    const space = findOddSpace(text, yaml)
+    if (space !== undefined) {
+      const code = text.codePointAt(space)!.toString(16).toUpperCase().padStart(4, '0')
+      const { line, col } = lines.linePos(space)
+      throw invalid(
+        `${file}:${line}: column ${col} has a no-break or invisible space (U+${code}); type an ordinary space instead`,
+      )
+    }
     const fault = yaml.errors[0]
     if (fault !== undefined) throw invalid(`${file}:${lines.linePos(fault.pos[0]).line}: ${fault.message}`)
     if (yaml.contents !== null && !isMap(yaml.contents) && !isEmptyScalar(yaml.contents)) {
@@ -133,6 +144,23 @@ export class ConfigDocument {
     const node = pair?.key ?? this.#yaml.getIn(path, true)
     return isNode(node) ? node.range?.[0] : undefined
   }
+}
+
+/**
+ * Finds a character that looks like a space where YAML needs a real one. Text that is pasted from a web page has such
+ * characters. They may stand in comments, within quotes, and between the words of a value.
+ */
+function findOddSpace(text: string, yaml: Document): number | undefined {
+  let found: number | undefined
+  visit(yaml, {
+    Scalar(_, { type, range }) {
+      if (type !== 'PLAIN' || !range) return undefined
+      const at = text.slice(range[0], range[1]).search(ODD_SPACE)
+      found = at < 0 ? undefined : range[0] + at
+      return at < 0 ? undefined : visit.BREAK
+    },
+  })
+  return found
 }
 
 function toPlain(keys: Keys, yaml: Document): unknown {

@@ -1,5 +1,6 @@
 import { statfsSync, statSync } from 'node:fs'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { diskUseOf } from '../system/disk-space.ts'
 
 /** The free space is measured again after this time, because other programs use the disk too. */
 const LOOK_AGAIN_MS = 1_000
@@ -12,8 +13,8 @@ export interface DiskSpace {
 /** A disk that cannot be measured counts as empty, so that the write itself reports what is wrong. */
 export function spaceAt(path: string): DiskSpace {
   try {
-    const { bavail, blocks, bsize } = statfsSync(path)
-    if (blocks > 0) return { free: bavail * bsize, total: blocks * bsize }
+    const { free, total } = diskUseOf(statfsSync(path))
+    if (total > 0) return { free, total }
   } catch {
     // Some file systems do not tell their size.
   }

@@ -1,6 +1,7 @@
-import { lstatSync, statSync } from 'node:fs'
+import { lstatSync, statfsSync, statSync } from 'node:fs'
 import { ASK_RECOVER, suggest } from '../../../protocols/shared/advice.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
+import { diskUseOf, noInodes } from '../system/disk-space.ts'
 import { findExisting, isMountPoint, nameFileSystem } from '../system/mounts.ts'
 
 const FULL = new Set(['ENOSPC', 'EDQUOT'])
@@ -54,6 +55,7 @@ export function storageError(cause: unknown, path: string, configKey?: string): 
     )
   if (errno === 'EBUSY' && source !== undefined && isMounted(source)) return immovable(source)
   if (FULL.has(errno)) {
+    if (orUndefined(() => diskUseOf(statfsSync(findExisting(path))))?.lacksInodes) return noInodes(path, cause)
     const hint = `free some space, or choose another place with ${place}`
     return new CodedError('E_DISK_FULL', `no space left for ${path}`, { hint, cause })
   }

@@ -1,6 +1,6 @@
-import { statfs } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { suggest, configure } from '../../../protocols/shared/advice.ts'
+import { measureDisk } from '../../base/system/disk-space.ts'
 import { humanSize } from '../../base/cli/text.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
@@ -59,9 +59,9 @@ export async function checkGrowth(parts: Pick<Parts, 'paths' | 'config' | 'conte
 
 async function archive(check: string, directory: string, limit: string): Promise<Finding> {
   const bytes = await directorySize(directory)
-  const disk = await statfs(directory).catch(() => undefined)
+  const disk = await measureDisk(directory).catch(() => undefined)
   if (disk === undefined) return good(check, `takes ${humanSize(bytes)}`)
-  const freeBytes = disk.bavail * disk.bsize
+  const freeBytes = disk.free
   const message = `takes ${humanSize(bytes)}, and ${humanSize(freeBytes)} of the disk are free`
   if (bytes < ARCHIVE_WARNING * freeBytes) return good(check, message)
   return warning(check, `${message}; it keeps growing`, `Give the node a larger disk, or ${limit}.`)

@@ -15,6 +15,7 @@ import { TEXT } from './media-types.ts'
 import { answerProviders } from './routing.ts'
 
 const MAX_PATH_BYTES = 4096
+const MAX_URI_BYTES = 8192
 const MAX_SEGMENTS = 64
 const IMMUTABLE = 'max-age=29030400, immutable'
 const GENERATED = 'max-age=604800, stale-while-revalidate=2678400'
@@ -25,7 +26,7 @@ const CORS: Headers = {
   'access-control-allow-methods': METHODS,
   'access-control-allow-headers': 'Content-Type, Range, User-Agent, X-Requested-With',
   'access-control-expose-headers':
-    'Content-Length, Content-Range, ETag, X-Chunked-Output, X-Ipfs-Path, X-Ipfs-Roots, X-Stream-Output',
+    'Content-Length, Content-Range, ETag, Ipfs-Uri, X-Chunked-Output, X-Ipfs-Path, X-Ipfs-Roots, X-Stream-Output',
 }
 /** Other websites can neither read nor embed private content. */
 const PRIVATE: Headers = { 'cross-origin-resource-policy': 'same-origin' }
@@ -173,7 +174,7 @@ export class GatewayApp {
       ...answer.headers,
       ...caching(blocks.isPublic, name === undefined ? lifetime : `max-age=${name.ttlS}`),
       ...locationOf(request, asked),
-      'x-ipfs-path': `/${namespace}/${shown.id}${pathOf(segments)}${segments.length > 0 && rest.endsWith('/') ? '/' : ''}`,
+      ...addressHeaders(named, shown.id, segments, rest.endsWith('/')),
     }
     return { ...answer, headers }
   }
@@ -215,6 +216,23 @@ function namedBy(namespace: Namespace, id: string): Named {
   if (domain !== undefined) return { domain, label: inlined(domain) }
   const key = nameIn(id)
   return { key, label: key }
+}
+
+/** Names what was asked for. The older header has no escapes, so it cannot name every path. */
+function addressHeaders(
+  { cid, key, domain }: Named,
+  id: string,
+  segments: readonly string[],
+  hasSlash: boolean,
+): Record<string, string> {
+  const [namespace, end] = [cid === undefined ? 'ipns' : 'ipfs', hasSlash ? '/' : '']
+  const escaped = pathOf(segments).replaceAll(/[!'()*]/g, (mark) => `%${Buffer.from(mark).toHex().toUpperCase()}`)
+  const uri = `${namespace}://${cid?.toV1() ?? key ?? domain}${escaped}${end}`
+  const path = [`/${namespace}`, id, ...segments].join('/') + (segments.length > 0 ? end : '')
+  return {
+    ...(uri.length <= MAX_URI_BYTES && { 'ipfs-uri': uri }),
+    ...(/^[\t\x20-\x7e]*$/.test(path) && { 'x-ipfs-path': path }),
+  }
 }
 
 function cidIn(text: string): CID {

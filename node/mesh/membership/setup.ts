@@ -1,7 +1,8 @@
-import { access, statfs } from 'node:fs/promises'
+import { access } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { dirname, join } from 'node:path'
 import { RESTORE_KEY, suggest } from '../../../protocols/shared/advice.ts'
+import { measureDisk } from '../../base/system/disk-space.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { applyConfiguredPaths } from '../../base/config/paths.ts'
@@ -117,9 +118,9 @@ async function hasJoiners({ paths, env }: Workplace): Promise<boolean> {
 
 /** Returns half of the disk, because a node that syncs a folder has its files beside their encrypted blocks. */
 async function quotaFor(directory: string): Promise<string | undefined> {
-  const disk = await statfs(directory).catch(() => undefined)
+  const disk = await measureDisk(directory).catch(() => undefined)
   if (disk === undefined) return dirname(directory) === directory ? undefined : quotaFor(dirname(directory))
-  const gibibytes = Math.floor((disk.blocks * disk.bsize) / 2 / 2 ** 30)
+  const gibibytes = Math.floor(disk.total / 2 / 2 ** 30)
   // A small disk keeps the default, with which it can be filled. Some file systems report a size without a limit.
   return gibibytes > 10 && gibibytes <= 2 ** 20 ? `${gibibytes}GiB` : undefined
 }

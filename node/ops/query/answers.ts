@@ -1,7 +1,7 @@
 // The questions that operators ask first. Other operators, limited members and tokens learn no path, and no text of a check.
-import { statfs } from 'node:fs/promises'
 import os from 'node:os'
 import { isCid, parseCid } from '../../../protocols/shared/content-path.ts'
+import { measureDisk } from '../../base/system/disk-space.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
 import { good, type Finding } from '../../base/host/findings.ts'
@@ -46,9 +46,8 @@ function percent(used: number, total: number): number {
 
 /** The disk of the blocks. A relay has no such directory. The share is that of `df`, which leaves out reserved space. */
 async function diskOf({ paths }: Node) {
-  const { bsize, blocks, bfree, bavail } = await statfs(paths.blocks).catch(() => statfs(paths.data))
-  const used = blocks - bfree
-  return { totalBytes: blocks * bsize, freeBytes: bavail * bsize, usedPercent: percent(used, used + bavail) }
+  const { free, used, total } = await measureDisk(paths.blocks).catch(() => measureDisk(paths.data))
+  return { totalBytes: total, freeBytes: free, usedPercent: percent(used, used + free) }
 }
 
 async function hostOf(node: Node, uptimeSeconds: number) {

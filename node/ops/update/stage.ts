@@ -1,9 +1,10 @@
 import { createReadStream, createWriteStream, existsSync } from 'node:fs'
-import { mkdir, open, readdir, rm, statfs } from 'node:fs/promises'
+import { mkdir, open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
+import { measureDisk } from '../../base/system/disk-space.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { humanSize } from '../../base/cli/text.ts'
 import { ensureDirectory, syncDirectory } from '../../base/storage/files.ts'
@@ -138,8 +139,7 @@ async function unpack(verified: Verified, scratch: string, { image, signal }: St
 }
 
 async function requireRoom(directory: string, bytes: number): Promise<void> {
-  const { bavail, bsize } = await statfs(directory)
-  const [free, needed] = [bavail * bsize, bytes + RESERVE_BYTES]
+  const [free, needed] = [(await measureDisk(directory)).free, bytes + RESERVE_BYTES]
   if (free < needed)
     throw new CodedError(
       'E_UPDATE_SPACE',

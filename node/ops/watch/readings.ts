@@ -1,5 +1,5 @@
-import { statfs } from 'node:fs/promises'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { measureDisk } from '../../base/system/disk-space.ts'
 import type { SlotEvent } from '../../sensing/signals/index.ts'
 import { slug } from './tracker.ts'
 import { SIGNAL_PREFIX, type SeriesSet } from './series.ts'
@@ -83,8 +83,8 @@ export class Readings {
       this.limits.set(name, limit)
       this.#series.add(name, clock.now(), used)
     }
-    const { blocks, bfree, bavail, bsize } = await statfs(paths.data)
-    add('filesystem', (blocks - bfree) * bsize, (blocks - bfree + bavail) * bsize)
+    const disk = await measureDisk(paths.data)
+    add('filesystem', disk.used, disk.used + disk.free)
     if (pins === undefined) return
     // Other blocks are removed when their room is needed, so they cannot fill the store.
     const [{ usedBytes, quotaBytes }, { uses }] = [await content.usage(), await content.repo.stat()]

@@ -16,8 +16,12 @@ export async function startMosquitto(
   configPath: string,
   port: number,
   queue = 10_000,
+  canRetain = true,
 ): Promise<() => Promise<unknown>> {
-  await writeFile(configPath, `listener ${port} 127.0.0.1\nallow_anonymous true\nmax_queued_messages ${queue}\n`)
+  await writeFile(
+    configPath,
+    `listener ${port} 127.0.0.1\nallow_anonymous true\nmax_queued_messages ${queue}\nretain_available ${canRetain}\n`,
+  )
   const child = spawn(MOSQUITTO!, ['-c', configPath], { stdio: 'ignore' })
   const exited = once(child, 'exit')
   await eventually('Mosquitto listens', async () => {

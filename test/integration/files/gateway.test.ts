@@ -100,6 +100,15 @@ describe('the gateway of a cell', () => {
       'cache-control': 'public, max-age=29030400, immutable',
     })
     expect((await get(`/ipfs/${site}/index.html`, { 'if-none-match': page.headers.etag })).status).to.equal(304)
+    const odd = (await get(`/ipfs/${site}/docs/${encodeURIComponent('<b> & ü.txt')}`)).headers
+    expect(odd)
+      .to.include({ 'ipfs-uri': `ipfs://${site}/docs/%3Cb%3E%20%26%20%C3%BC.txt` })
+      .and.not.have.property('x-ipfs-path')
+    expect(odd['access-control-expose-headers']).to.include('Ipfs-Uri')
+    expect((await get(`/ipfs/${site}/`)).headers).to.include({
+      'ipfs-uri': `ipfs://${site}/`,
+      'x-ipfs-path': `/ipfs/${site}`,
+    })
     expect((await get(`/ipfs/${site}/large.bin`)).body.equals(LARGE)).to.equal(true)
     const part = await get(`/ipfs/${site}/large.bin`, { range: 'bytes=1048570-1048580' })
     expect([part.status, part.body]).to.deep.equal([206, LARGE.subarray(1_048_570, 1_048_581)])

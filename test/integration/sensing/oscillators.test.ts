@@ -139,4 +139,22 @@ describe('oscillators and acting, on a full and a light node', function () {
       await stop()
     }
   })
+
+  it('publish to a broker that keeps no retained messages', async function () {
+    if (MOSQUITTO === undefined) return this.skip()
+    const port = await freePort()
+    const stop = await startMosquitto(stage.path('forgetful.conf'), port, undefined, false)
+    const client = await mqtt.connectAsync(`mqtt://127.0.0.1:${port}`, { reconnectPeriod: 0 })
+    try {
+      const heard = new Set()
+      client.on('message', (topic) => heard.add(topic))
+      await client.subscribeAsync('bell/#')
+      await add('two', `bell --oscillator --rhythm 2Hz --publish mqtt://127.0.0.1:${port}/bell`)
+      await eventually('the state and a beat have come', async () => heard.has('bell/state') && heard.has('bell/beat'))
+      await stage.did('two', ['signal', 'rm', 'bell'])
+    } finally {
+      await client.endAsync(true)
+      await stop()
+    }
+  })
 })

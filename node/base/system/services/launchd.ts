@@ -1,10 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { findHome } from '../names.ts'
 import { LOCAL_NETWORK } from '../system.ts'
 import { runTool } from '../tools.ts'
 import { firstTwo, fromXml, order, xmlText, type Manager, type Service } from './manager.ts'
 
+const [EXIT_TIMEOUT_S, POLL_MS] = [30, 100]
 const HINT = 'log in at the screen of this Mac, and allow the item under General > Login Items in the System Settings'
 
 /** A LaunchAgent. launchd loads every file in that directory at login. */
@@ -16,7 +19,14 @@ export function launchd(service: Service): Manager {
   const launchctl = (...args: string[]) => order('launchctl', args, env, HINT)
   const isLoaded = async () => (await runTool('launchctl', ['print', `${domain}/${name}`], env)).isOk
   async function unload(): Promise<void> {
-    if (await isLoaded()) await launchctl('bootout', `${domain}/${name}`)
+    if (!(await isLoaded())) return
+    await launchctl('bootout', `${domain}/${name}`)
+    // `bootout` returns while the node is still stopping, and launchd refuses to load the agent until that has ended.
+    for (const endsAt = performance.now() + (EXIT_TIMEOUT_S + 5) * 1000; await isLoaded(); await sleep(POLL_MS))
+      if (performance.now() > endsAt)
+        throw new CodedError('E_TIMEOUT', `launchd is still stopping ${name}`, {
+          hint: 'run the command again in a minute',
+        })
   }
   return {
     kind: 'launchd',
@@ -61,7 +71,7 @@ function plistOf(name: string, { command, variables }: Service): string {
   <key>RunAtLoad</key><true/>
   <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>
   <key>ProcessType</key><string>Interactive</string>
-  <key>ExitTimeOut</key><integer>30</integer>
+  <key>ExitTimeOut</key><integer>${EXIT_TIMEOUT_S}</integer>
 </dict>
 </plist>
 `

@@ -83,7 +83,7 @@ async function readingOf(
   if (bytes === undefined) return { pieces: textOfMarkdown(markdown ?? ''), skipped: skipped ?? null }
   const document = await documents.read(bytes, name, signal)
   // A file that only has the name of a document was read up to the larger limit.
-  const decoded = document ?? (bytes.length > maxFileBytes ? { skipped: 'huge' as const } : decode(bytes))
+  const decoded = document ?? (bytes.length > maxFileBytes ? { skipped: 'huge' as const } : decode(bytes, name))
   if ('skipped' in decoded) return { pieces: [], skipped: decoded.skipped }
   const read = isHtml(name, decoded.text) ? textOfHtml : isMarkdown(name) ? textOfMarkdown : piecesOf
   return { pieces: (document === undefined ? read : piecesOf)(decoded.text), skipped: null }

@@ -6,6 +6,7 @@ import { base32upper } from 'multiformats/bases/base32'
 import * as Digest from 'multiformats/hashes/digest'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { measureDisk } from '../../../base/system/disk-space.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { ensureDataDirectory } from '../../../base/storage/files.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
@@ -65,10 +66,9 @@ export class BlockFiles {
 
   /** @returns bytes that may still be written to this disk */
   async free(): Promise<{ free: number; total: number }> {
-    const { bavail, blocks, bsize } = await statfs(this.#path).catch((cause: unknown) => {
+    return measureDisk(this.#path).catch((cause: unknown) => {
       throw storageError(cause, this.#path, CONFIG_KEY)
     })
-    return { free: bavail * bsize, total: blocks * bsize }
   }
 
   /**

@@ -10,13 +10,13 @@ import {
   readlink,
   realpath,
   rmdir,
-  statfs,
   symlink,
   unlink,
   type FileHandle,
 } from 'node:fs/promises'
 import { join, sep } from 'node:path'
 import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
+import { measureDisk } from '../../../base/system/disk-space.ts'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { rename, WATCHES_TREES } from '../../../base/system/files.ts'
 import { findWriters } from '../../../base/system/open-files.ts'
@@ -140,8 +140,8 @@ export const realDisk: Disk = {
     await permit(handle, permissions).finally(() => handle.close())
   },
   async room(path) {
-    const { bavail, blocks, bsize } = await statfs(path)
-    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize }
+    const { free, total } = await measureDisk(path)
+    return { freeBytes: free, totalBytes: total }
   },
   async mounts() {
     const table = await readFile('/proc/self/mountinfo', 'utf8').catch(unlessAbsent)

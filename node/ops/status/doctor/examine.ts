@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { readdir, statfs } from 'node:fs/promises'
 import { adviceOf } from '../../../../protocols/shared/advice.ts'
+import { measureDisk, noInodes, type DiskUse } from '../../../base/system/disk-space.ts'
 import { runDoctor } from '../routes.ts'
 import { createServer } from 'node:net'
 import { CodedError, codeOf, isCase, messageOf } from '../../../../protocols/shared/errors.ts'
@@ -166,8 +167,9 @@ async function checkAccess(root: string, paths: string[]): Promise<boolean> {
 
 async function checkDisk(paths: Paths): Promise<string> {
   for (const place of [paths.data, paths.blocks, paths.root]) {
-    const { bavail, bsize } = await statfs(place).catch(() => ({ bavail: Number.POSITIVE_INFINITY, bsize: 1 }))
-    if (bavail * bsize < LEAST_FREE_BYTES)
+    const { free = Infinity, lacksInodes } = await measureDisk(place).catch((): Partial<DiskUse> => ({}))
+    if (lacksInodes) throw noInodes(place)
+    if (free < LEAST_FREE_BYTES)
       throw new CodedError('E_DISK_FULL', `less than 1 GiB is free at ${place}`, {
         hint: 'free some space, or move storage.path to another disk',
       })

@@ -5,6 +5,9 @@ import type { WatchRow } from '../routes.ts'
 import { brokerOf } from '../settings.ts'
 import type { Listener } from './follower.ts'
 
+/** The reason with which a broker of MQTT 5 refuses a retained will. */
+const RETAIN_NOT_SUPPORTED = 0x9a
+
 /** Sends the state, the lag, the beats and the disturbances of one signal to a broker (docs/features/oscillators.md, "MQTT"). */
 export class Publisher implements Listener {
   readonly wantsBeats = true
@@ -19,6 +22,7 @@ export class Publisher implements Listener {
   /** The retained messages of this connection. */
   readonly #sent = new Map<string, string>()
   #client: MqttClient | undefined
+  #canRetain = true
 
   constructor(address: string, present: () => WatchRow, onlyLocked = false) {
     this.onlyLocked = onlyLocked
@@ -31,14 +35,22 @@ export class Publisher implements Listener {
 
   /** @returns a function that disconnects, upon which the broker announces `offline` */
   connect(peerId: string, signal: string): Promise<() => void> {
-    const will = { topic: `${this.#topic}/state`, payload: Buffer.from('offline'), qos: 1, retain: true } as const
+    const will = { topic: `${this.#topic}/state`, payload: Buffer.from('offline'), qos: 1 as const, retain: true }
     // With a constant id, the broker ends a lost connection, and sends its will, before it accepts the next.
     const clientId = `kairos${hash('sha256', `${peerId} publishes ${signal}`).slice(0, 17)}`
     return keepConnected(this.#address, {
       options: { will, clientId },
       onProblem: (problem) => void (this.problem = problem),
       onClient: (client) => {
-        client.on('connect', () => {
+        // The next attempt takes the same will.
+        client.on(
+          'error',
+          (error) => void (Reflect.get(error, 'code') === RETAIN_NOT_SUPPORTED && (will.retain = false)),
+        )
+        client.on('connect', ({ properties }) => {
+          this.#canRetain = properties?.retainAvailable !== false
+          // A broker that has learned to retain gets a retained will at the next connection.
+          will.retain = this.#canRetain
           this.#client = client
           this.problem = undefined
           this.#sent.clear()
@@ -67,7 +79,7 @@ export class Publisher implements Listener {
     if (this.#sent.get(name) === text) return
     this.#sent.set(name, text)
     const client = this.#client!
-    client.publish(`${this.#topic}/${name}`, text, { qos: 1, retain: true }, (error) => {
+    client.publish(`${this.#topic}/${name}`, text, { qos: 1, retain: this.#canRetain }, (error) => {
       if (!client.connected) return
       this.problem = error ? `${this.url} refuses the messages: ${error.message}` : undefined
       if (error) this.#sent.delete(name)

@@ -2,7 +2,7 @@
 // merged ones cannot be parted. So the first value keeps its series, and each other value becomes a tag.
 import { hash } from 'node:crypto'
 import { seriesKey } from '../../../../protocols/readings/series.ts'
-import { mayBeId, mayNameChannel, type Ids } from './devices.ts'
+import { mayNameChannel, partsSeries, type Ids } from './devices.ts'
 import type { Learned } from '../learned.ts'
 
 const MAX_STORED = 512
@@ -17,7 +17,7 @@ export function withChannels(item: object, where: readonly string[], ids: Ids, l
     const first = channels[key]
     if (first === undefined && Object.keys(channels).length < MAX_STORED)
       learned.note({ channels: { ...channels, [key]: String(value) } })
-    else if (first !== String(value) && (mayBeId(field, value) || mayBeId(field, first)))
+    else if (first !== String(value) && (partsSeries(field, value) || partsSeries(field, first)))
       tagged = new Map(tagged).set(field, String(value))
   }
   return tagged

@@ -30,6 +30,8 @@ const OF_RADIOS = /^(?:unit|group|zone|serial|e?sn)$/
 /** With a small whole number, these keys may name a channel or hold a reading. */
 const MAYBE_CHANNEL =
   /^(?:ch|ep|phase|port|relay|outlet|socket|gang|circuit|input|line|index|zone|tariff|bus|meter|probe)$/
+/** These do not name a quantity, so a larger number is a channel too. */
+const MANY_CHANNELS = /^(?:ch|ep|port|gang|zone)$/
 /** Such an object describes the device that has sent the fields beside it. */
 const DESCRIPTION = /^(?:tags|device(?:info)?|sensor|meta(?:data)?|enddeviceids)$/
 /** Beside these keys, `id` numbers a request or an event. */
@@ -118,9 +120,14 @@ const isDoubtful = (word: string): boolean => word === 'serial' || word === 'sn'
 
 /** A channel has a small number or a short name, so a counter or a text cannot use up the series of a signal. */
 export function mayNameChannel(key: string, value: unknown): boolean {
-  return (
-    isScalar(value) && MAYBE_CHANNEL.test(plain(key)) && /^(?:[0-5]?\d|\p{L}[\p{L}\w-]{0,15})$/u.test(String(value))
-  )
+  if (!isScalar(value) || !MAYBE_CHANNEL.test(plain(key))) return false
+  if (MANY_CHANNELS.test(plain(key)) && /^\d{1,3}$/.test(String(value))) return true
+  return /^(?:[0-5]?\d|\p{L}[\p{L}\w-]{0,15})$/u.test(String(value))
+}
+
+/** Tells whether a value of such a field makes another series. No grid has ten phases, so such a phase is an angle. */
+export function partsSeries(field: string, value: unknown): boolean {
+  return mayBeId(field, value) || (mayNameChannel(field, value) && numberOf(value) >= 10 && plain(field) !== 'phase')
 }
 
 /** Tells whether a field could be an id. The values of a switch raise no doubt in a field that may be one. */
@@ -129,7 +136,8 @@ export function mayBeId(field: string, value: unknown): boolean {
   const [word, number] = [plain(field.slice(field.lastIndexOf('.') + 1)), numberOf(value)]
   if (word === 'serial' || word === 'sn') return number >= 2
   if (!MAYBE_CHANNEL.test(word)) return false
-  return Number.isNaN(number) || (number < 10 && number >= (/^(?:ch|ep|index|gang|port|bus)$/.test(word) ? 0 : 2))
+  const limit = MANY_CHANNELS.test(word) ? 1000 : 10
+  return Number.isNaN(number) || (number < limit && number >= (/^(?:ch|ep|index|gang|port|bus)$/.test(word) ? 0 : 2))
 }
 
 /** Returns the ids that hold for one field. */

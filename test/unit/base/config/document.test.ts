@@ -49,6 +49,23 @@ describe('config document', () => {
     expect(error.message).to.equal('my.yaml:4: unknown key api.prot')
   })
 
+  it('names a no-break space where YAML needs an ordinary one, and accepts it within text', () => {
+    const pasted = [
+      'name:_attic',
+      'api:\n__port: 1',
+      'api:\n  port: 1_',
+      'api:\n  port: 1_# why',
+      'name_: a',
+      'a:\n  -_b',
+    ]
+    for (const text of pasted)
+      expect(caught(() => parseConfigFile(`${text.replaceAll('_', '\u00a0')}\n`, 'f')).message, text).to.include(
+        'U+00A0',
+      )
+    const text = '# a\u00a0note\nmemory:\n  storage:\n    path: /my\u00a0disk\n'
+    expect(parseConfigFile(text, 'f').validate().memory.storage.path).to.equal('/my\u00a0disk')
+  })
+
   it('finds the nearest key across sections, spellings and list entries', () => {
     const hint = (text: string) => caught(() => parseConfigFile(text, 'f').validate()).hint
     expect(hint('maxConnections: 3')).to.equal('did you mean network.max_connections?')

@@ -83,11 +83,17 @@ describe('a node as a service', () => {
     expect(await adviceWith({ SSH_CONNECTION: '' })).to.contain('stops when you log out')
   })
 
-  it('is loaded anew by launchd at each start', async function () {
+  it('is loaded anew by launchd at each start, once the earlier one has stopped', async function () {
     needs(this, 'POSIX')
     const { env, calls } = await standInManagers(home)
     await launchd({ ...service, env }).start()
-    expect((await calls()).map((call) => call.split(' ')[1])).to.deep.equal(['print', 'bootout', 'bootstrap'])
+    expect((await calls()).map((call) => call.split(' ')[1])).to.deep.equal([
+      'print',
+      'bootout',
+      'print',
+      'print',
+      'bootstrap',
+    ])
   })
 
   describe('under systemd', () => {

@@ -50,6 +50,27 @@ describe('the text that search indexes', () => {
     expect(decode(Buffer.from(`${TEXT}ü`).subarray(0, -1)).text).to.include('Köln')
   })
 
+  it('keeps the letters of UTF-8 that has a bad byte', () => {
+    for (const bytes of [
+      [TEXT, '\xfc'],
+      ['\xfc', TEXT],
+      [TEXT.repeat(10), 'Gr\xfcn', TEXT],
+    ]) {
+      const parts = bytes.map((part) => Buffer.from(part, part.includes('Köln') ? 'utf8' : 'latin1'))
+      expect(decode(Buffer.concat(parts)).text).to.include('Grüße aus Köln')
+    }
+  })
+
+  it('is decoded as a page declares, and is guessed from the part that is not ASCII', () => {
+    const styles = `<style>${'p { margin: 0 }\n'.repeat(800)}</style>`
+    const [yes, sentence] = ['да', 'Договор аренды квартиры был подписан в январе, и ключи лежат у соседей. '.repeat(4)]
+    const inCp1251 = (text: string) =>
+      Buffer.from(Array.from(text, (letter) => letter.charCodeAt(0) - (letter > '~' ? 0x350 : 0)))
+    for (const head of [`<meta charset=windows-1251>${styles}`, `${styles}<meta charset="windows-1251">`])
+      expect(decode(inCp1251(`${head}<p>${yes}`), 'saved.html').text).to.include(yes)
+    expect(decode(inCp1251(styles + sentence), 'notes.txt').text).to.include(sentence)
+  })
+
   inFull.it('is decoded from the older encodings of other scripts, which a plain file does not declare', () => {
     for (const [encoding, text] of SAMPLES) expect(decode(encoded(text, encoding)), encoding).to.deep.equal({ text })
   })

@@ -175,6 +175,26 @@ describe('devices that share a topic', () => {
     expect(watts(readings)).to.deep.equal(['field=w 5', 'field=w 5'])
   })
 
+  it('stay apart if their channels have higher numbers', () => {
+    const seriesOf = (field: string, numbers: number[]) =>
+      keptOf(
+        numbers.map((one) => ({ [field]: one, w: 5 })),
+        {},
+        { learned: new Learned() },
+      ).kept.filter((one) => one.includes('field=w'))
+    for (const [field, ...numbers] of [
+      ['ch', 12, 13],
+      ['ch', 101, 102],
+      ['outlet', 12, 13],
+      ['probe', 21, 22],
+    ])
+      expect(seriesOf(field, numbers)).to.have.members([
+        'field=w 5',
+        `${[`${field}=${numbers[1]}`, 'field=w'].sort()} 5`,
+      ])
+    expect(seriesOf('phase', [12, 13])).to.deep.equal(['field=w 5', 'field=w 5'])
+  })
+
   it('raise a question if a field of series may be a channel or a reading', () => {
     for (const ch of [0, 'A']) expect(keptOf([{ ch, value: 1 }]).input.problem).to.contain('"ch"')
     const messages = [{ id: 'a', ac: { phase: 2, w: 5 } }]
