@@ -51,7 +51,9 @@ export function fetchNode(system: string): ShippedNode {
   const folder = join(CACHE, `${name}-${version}`)
   if (!existsSync(folder)) unpack(`${name}@${version}`, sha512, folder)
   const program = join(folder, 'bin', system.startsWith('win32') ? 'node.exe' : 'node')
-  return { program, licence: join(folder, 'LICENSE') }
+  const licence = join(folder, 'LICENSE')
+  // The package for Windows has no licence file, and the text is the same for all systems.
+  return { program, licence: existsSync(licence) || system === 'linux-x64' ? licence : fetchNode('linux-x64').licence }
 }
 
 /** The folder appears only when it is whole. */
