@@ -37,7 +37,10 @@ export async function* checkOwnCopy(node: NodeContext, cid: string, signal: Abor
   if (before.state !== 'pinned' && !before.wasWhole)
     return yield ended('incomplete', before.error?.message ?? 'it is still fetching its copy')
   if (found.faults > 0 || before.state !== 'pinned') await untilPinned(node, root, signal)
-  if ((await local.get(root)) === undefined) return yield ended('incomplete', 'it has unpinned its copy meanwhile')
+  const after = await local.get(root)
+  if (after === undefined) return yield ended('incomplete', 'it has unpinned its copy meanwhile')
+  if (after.mode !== before.mode || (before.state === 'pinned' && found.blocks < before.blocks))
+    return yield ended('unchecked', 'its pin has changed during the check')
   yield ended(found.faults > 0 ? 'repaired' : 'whole')
 }
 

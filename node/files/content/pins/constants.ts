@@ -25,6 +25,8 @@ export const PIN_LIMITS = { depth: MAX_DAG_DEPTH, links: MAX_DAG_LINKS, sharedBl
 export const MAX_SHARED_BLOCKS = 2_097_152
 /** A block borrows its leaves if so many of them are counted already. */
 export const MIN_BORROWED_LEAVES = 16
+/** So many leaves of a block are looked up first. If none of them is counted, it borrows no leaf. */
+export const SAMPLED_LEAVES = 8
 /** The links that one step moves into parts, or releases. */
 export const MAX_STEP_LINKS = 4096
 /** The end of a pin waits for pins that have begun within this time, because they may be about to borrow its parts. */

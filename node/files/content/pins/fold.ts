@@ -7,7 +7,7 @@ import { markShared, release, releaseReads } from './index-transactions.ts'
 import type { Ledger } from './ledger.ts'
 import { isLeaf, linksOf } from './links.ts'
 import { pagesOfKeys } from './pages.ts'
-import { makePart, partReads, releaseReferences, type NewPart } from './parts.ts'
+import { makePart, partReads, releaseReferences, type NewPart, type OwnLeaves } from './parts.ts'
 import * as rows from './records.ts'
 import type { PinStore } from './types.ts'
 
@@ -18,22 +18,27 @@ export interface FoldInit {
   signal: AbortSignal
 }
 
+/** What a walk has learnt, so that a fold need not read it again. Both may be incomplete. */
+export interface Walked {
+  /** The blocks that have no links, although their codec allows some. */
+  linkless: Set<string>
+  leaves: OwnLeaves
+}
+
 /**
  * Turns the rows of a whole pin into parts, from the leaves upwards, so that later pins can borrow them. The pin is whole
  * after each step, and stays as it is if one of its blocks cannot be read. The caller must hold the pin's turn.
- *
- * @param linkless - blocks that are known to have no links, although their codec allows some
  */
-export async function fold(root: CID, linkless: ReadonlySet<string>, init: FoldInit): Promise<void> {
+export async function fold(root: CID, { linkless, leaves }: Walked, init: FoldInit): Promise<void> {
   const rootKey = rows.referencesKey(root.bytes, 'part', rows.asV1(root).bytes)
   if (!(await init.sublevel.has(rootKey))) {
     for await (const parts of newParts(root, linkless, init))
       await init.ledger.run(
         async (tx) => {
           await markShared(tx, root.bytes)
-          for (const part of parts) await makePart(tx, root.bytes, part)
+          for (const part of parts) await makePart(tx, root.bytes, part, leaves)
         },
-        parts.flatMap((part) => partReads(root.bytes, part)),
+        parts.flatMap((part) => partReads(root.bytes, part, leaves)),
       )
     if (!(await init.sublevel.has(rootKey))) return
   }

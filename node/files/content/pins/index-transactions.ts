@@ -41,6 +41,8 @@ export async function begin(tx: Transaction, root: CID, mode: PinMode, since: nu
   const record: PinRecord = { ...kept, mode, state: 'pinning', since }
   if (mode === 'recursive' && before?.mode !== mode) {
     record.links = 0
+    // Its root alone may have been whole, which says nothing about the rest.
+    delete record.wasWhole
     tx.put(rows.wantedKey(root.bytes, rows.asV1(root)), rows.encodeVarints([0]))
   }
   await writePin(tx, root.bytes, before, record)

@@ -435,7 +435,7 @@ class PinIndex implements LocalPins {
       isBackground,
       now: this.#now,
       mayShare: this.#mayShare,
-      linkless: new Set(),
+      walked: { linkless: new Set(), leaves: new Map() },
       report,
     }
   }

@@ -22,6 +22,9 @@ export interface NewPart {
   links: { cid: CID; isPart: boolean }[]
 }
 
+/** The sizes of leaves for which a pin has a row of its own, by their multihashes. Those that are absent are read. */
+export type OwnLeaves = Map<string, number>
+
 const referenceTo = (cid: CID, bytes: number, isPart: boolean): Reference => ({
   hash: keyOf(cid.multihash.bytes),
   codec: cid.code,
@@ -54,7 +57,7 @@ export async function borrow(tx: Transaction, root: Uint8Array, parent: CID, lin
 }
 
 /** Makes a part, which takes over the pin's references to its block and links. The pin refers to the part instead. */
-export async function makePart(tx: Transaction, root: Uint8Array, { cid, links }: NewPart): Promise<void> {
+export async function makePart(tx: Transaction, root: Uint8Array, { cid, links }: NewPart, own: OwnLeaves) {
   const ownKey = rows.referencesKey(root, 'part', cid.bytes)
   if ((await tx.get(ownKey)) !== undefined) return
   let bytes = await countAgain(tx, rows.partCountKey(cid.bytes))
@@ -62,7 +65,9 @@ export async function makePart(tx: Transaction, root: Uint8Array, { cid, links }
     const borrowedKey = rows.referencesKey(root, 'links', cid.bytes)
     const references = rows.decodeReferences(await tx.get(borrowedKey))
     if (references.length > 0) tx.del(borrowedKey)
-    for (const link of links) references.push(await takeOver(tx, root, link.cid, link.isPart))
+    for (const link of links)
+      references.push(takeKnown(tx, root, link.cid, own) ?? (await takeOver(tx, root, link.cid, link.isPart)))
+    own.delete(keyOf(cid.multihash.bytes))
     bytes = (await takeOver(tx, root, cid, false)).bytes
     tx.put(rows.partKey(cid.bytes), rows.encodeReferences(references))
     tx.put(rows.partCountKey(cid.bytes), rows.encodeCount({ pins: 1, bytes }))
@@ -71,10 +76,21 @@ export async function makePart(tx: Transaction, root: Uint8Array, { cid, links }
 }
 
 /** What `makePart` reads for the leaves of a part, which are most of its reads. */
-export function partReads(root: Uint8Array, { links }: NewPart): Uint8Array[] {
+export function partReads(root: Uint8Array, { links }: NewPart, own: OwnLeaves): Uint8Array[] {
   return links.flatMap(({ cid: { multihash }, isPart }) =>
-    isPart ? [] : [rows.memberKey(root, multihash.bytes), rows.countKey(multihash.bytes)],
+    isPart || own.has(keyOf(multihash.bytes))
+      ? []
+      : [rows.memberKey(root, multihash.bytes), rows.countKey(multihash.bytes)],
   )
+}
+
+/** As `takeOver`, but without a read. A block is forgotten under any codec, because it has only one row to take. */
+function takeKnown(tx: Transaction, root: Uint8Array, cid: CID, own: OwnLeaves): Reference | undefined {
+  const hash = keyOf(cid.multihash.bytes)
+  const bytes = own.get(hash)
+  if (!own.delete(hash) || !isLeaf(cid)) return undefined
+  tx.del(rows.memberKey(root, cid.multihash.bytes))
+  return { hash, codec: cid.code, bytes: bytes!, isPart: false }
 }
 
 /** Takes the pin's own reference to a block or part, or a new one if an earlier part has taken that. */

@@ -53,7 +53,7 @@ export class Sharing {
     if (record.isShared) record = { ...record, ...(await this.#count(root, init)) }
     const isWorthIt = record.isShared || record.blocks >= init.limits.sharedBlocks
     if (!isWorthIt || record.blocks > MAX_SHARED_BLOCKS || !(await init.mayShare())) return record
-    const folded = fold(root, init.linkless, init)
+    const folded = fold(root, init.walked, init)
     this.#begunFolds++
     this.#folds.set(keyOf(root.bytes), folded)
     await folded.finally(() => this.#folds.delete(keyOf(root.bytes)))

@@ -16,8 +16,10 @@ import {
   MIN_PIN_CONCURRENCY,
   PIN_AHEAD_BYTES,
   RUNS_AT_ONCE,
+  SAMPLED_LEAVES,
   WIDE_BLOCK_BYTES,
 } from './constants.ts'
+import type { Walked } from './fold.ts'
 import { Frontier, type Wanted } from './frontier.ts'
 import { LeafBatches } from './leaf-batches.ts'
 import { LeafRuns } from './leaf-runs.ts'
@@ -49,8 +51,7 @@ export interface WalkInit {
   now: () => number
   /** Whether parts may be written. */
   mayShare: () => Promise<boolean>
-  /** The walk adds the blocks that have no links although their codec allows some, so that a fold need not read them. */
-  linkless: Set<string>
+  walked: Walked
   /** The budget that all walks share. */
   room: MemoryBudget
   /** How large the next block is likely to be; as large as any can be when absent. */
@@ -90,11 +91,13 @@ async function holdLeaf({ cid, depth }: Wanted, init: WalkInit, leaves: Leaves):
   const lease = init.leases.hold()
   try {
     await lease.add(cid)
-    const count = await init.sublevel.get(countKey(cid.multihash.bytes))
+    const count = freshBytes === undefined ? await init.sublevel.get(countKey(cid.multihash.bytes)) : undefined
     const known = count === undefined ? freshBytes : decodeCount(count).bytes
     const isHere = known !== undefined && (await init.store.has(cid))
     const bytes = isHere ? known : ((await leaves.runs?.store(cid)) ?? (await storeLeaf(cid, init)))
-    return { record: await leaves.counts.hold({ cid, bytes, links: { cids: [], depth: depth + 1 } }), cids: [], bytes }
+    const record = await leaves.counts.hold({ cid, bytes, links: { cids: [], depth: depth + 1 } })
+    if (init.walked.leaves.size < MAX_LEASED_BLOCKS) init.walked.leaves.set(keyOf(cid.multihash.bytes), bytes)
+    return { record, cids: [], bytes }
   } finally {
     lease.release()
   }
@@ -159,7 +162,8 @@ async function writeBlock(
     ...(isRoot ? { totalBytes: isDirect ? bytes.byteLength : statedBytes(cid, bytes) } : {}),
     ...(isRoot && !isDirect && cids.length === 0 ? { pinnedAt: init.now() } : {}),
   }
-  if (cids.length === 0 && !isLeaf(cid) && init.linkless.size < MAX_LEASED_BLOCKS) init.linkless.add(keyOf(cid.bytes))
+  const { linkless } = init.walked
+  if (cids.length === 0 && !isLeaf(cid) && linkless.size < MAX_LEASED_BLOCKS) linkless.add(keyOf(cid.bytes))
   const common = await findCommon(cids, init)
   const step = async (tx: Transaction): Promise<HeldLinks> => {
     const borrowed = await borrow(tx, root.bytes, cid, common)
@@ -173,8 +177,14 @@ async function writeBlock(
 /** Returns the links that are held already with all below them, if borrowing them saves rows. */
 async function findCommon(links: readonly CID[], { sublevel, limits, mayShare }: WalkInit): Promise<CID[]> {
   const enough = Math.min(limits.sharedBlocks, MIN_BORROWED_LEAVES)
-  const candidates = links.filter(isLeaf).length >= enough ? links : links.filter((link) => !isLeaf(link))
-  const areHeld = await Promise.all(candidates.map((link) => sublevel.has(borrowableKey(link))))
+  const lookUp = (some: readonly CID[]) => Promise.all(some.map((link) => sublevel.has(borrowableKey(link))))
+  const leaves = links.filter(isLeaf)
+  // A first version has no leaf in common, and a sample tells that.
+  const stride = Math.ceil(leaves.length / SAMPLED_LEAVES)
+  const hasLeaves =
+    leaves.length >= enough && (await lookUp(leaves.filter((_, at) => at % stride === 0))).includes(true)
+  const candidates = hasLeaves ? links : links.filter((link) => !isLeaf(link))
+  const areHeld = await lookUp(candidates)
   const common = candidates.filter((_, at) => areHeld[at])
   const isWorthIt = common.length >= enough || !common.every(isLeaf)
   return isWorthIt && (await mayShare()) ? common : []

@@ -223,6 +223,35 @@ describe('pins that are versions of each other', () => {
     await checkSwept(pins, store, namesOf(trees[2]!))
   })
 
+  it('read no row of a leaf to fold a first version', async () => {
+    const readsOf = async (mayShare: boolean): Promise<number> => {
+      const [sublevel, store, tree] = [new MemorySublevel(), new MemoryBlocks(), treeOf(20, 1)]
+      const pins = createLocalPins({ sublevel, store, mayShare: async () => mayShare })
+      await pins.open()
+      let reads = 0
+      const get = sublevel.get.bind(sublevel)
+      sublevel.get = (key) => (reads++, get(key))
+      await pins.pin(tree[0]!.cid, { mode: 'recursive', get: new Mesh().add(...tree).over(store), signal: NEVER })
+      return reads
+    }
+    // The tree has 1,000 leaves, and 21 blocks with links.
+    expect((await readsOf(true)) - (await readsOf(false))).to.be.below(200)
+  })
+
+  it('do not count as once whole because their root alone was', async () => {
+    const { pins, store } = await openIndex()
+    const [root] = treeOf(1, 1) as [Block]
+    const get = new Mesh().add(root).over(store)
+    await pins.pin(root.cid, { mode: 'direct', get, signal: NEVER })
+    await store.deleteAll([root.cid])
+    pins.damaged(root.cid)
+    await pins.traced()
+    await pins.pin(root.cid, { mode: 'recursive', get, signal: NEVER }).catch(() => undefined)
+    expect(await pins.get(root.cid))
+      .to.include({ state: 'failed' })
+      .and.not.to.have.property('wasWhole')
+  })
+
   inFull.it('release more links than one step takes', async () => {
     const { pins, store, rows } = await openIndex()
     const tree = treeOf(100, 1)
