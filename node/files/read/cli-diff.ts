@@ -22,8 +22,10 @@ export const register: Register = (program, io) => {
       const counts = { added: 0, changed: 0, removed: 0, renamed: 0 }
       try {
         for await (const row of diffTrees(context, ...sides, rules, omitted)) {
-          line.clear()
           counts[row.change]++
+          // In a terminal, the rows themselves show the progress.
+          if (io.stdout.isTTY) line.clear()
+          else line.show(() => `found ${counts.added + counts.changed + counts.removed + counts.renamed} differences`)
           await io.row(row, () => describe(row))
         }
       } finally {

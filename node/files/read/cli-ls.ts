@@ -2,6 +2,7 @@ import { atFlag, contentToRead } from '../pins/index.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { widthOf } from '../../base/cli/io.ts'
 import { examples, longFlag, type Register } from '../../base/cli/program.ts'
+import { createStatusLine } from '../../base/cli/progress.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { counted, humanSize, printable } from '../../base/cli/text.ts'
 import { describeAttributes, listDirectory, type LsRow } from '../content/index.ts'
@@ -18,13 +19,15 @@ export const register: Register = (program, io) => {
       const client = createClient(io)
       const hasCids = (widthOf(io) ?? Infinity) >= LEAST_WITH_CIDS
       let [files, bytes] = [0, 0]
-      for await (const row of client.rows(listDirectory, {
-        path: await contentToRead(client, io, text, at),
-        recursive,
-      })) {
+      const [path, line] = [await contentToRead(client, io, text, at), createStatusLine(io)]
+      using _ = { [Symbol.dispose]: line.clear }
+      for await (const row of client.rows(listDirectory, { path, recursive })) {
+        // In a terminal, the rows themselves show the progress.
+        if (!io.stdout.isTTY) line.show(() => `listed ${counted(files, 'file')}`)
         if (row.type === 'file') [files, bytes] = [files + 1, bytes + row.size]
         await io.row(row, () => `${hasCids ? `${row.cid}  ` : ''}${describe(row, io.isLong === true)}`)
       }
+      line.clear()
       if (recursive && io.flags.json === undefined) io.note(`${counted(files, 'file')}, ${humanSize(bytes)}`)
       if (!hasCids && io.flags.json === undefined) io.note('(-l shows the CIDs)')
     })
