@@ -106,15 +106,10 @@ export class TreeAdd {
   *#inOrder(): Generator<Found | AddRow, undefined> {
     const names = new Map(this.readings.map((reading) => [reading, cleanPath(reading.source.name)]))
     const rowOf = (reading: Reading, below: string, found: Found): Found | AddRow => {
-      const known: Known | undefined = reading.kept(below)
-      if (known === undefined) return found
-      const { cid = '', size, dagSize } = known
-      return {
-        path: joined(names.get(reading)!, below),
-        cid,
-        size,
-        ...(dagSize !== undefined && { dagSize }),
-      }
+      const { cid, size, dagSize }: Known = found
+      if (cid === undefined) return found
+      const row = { path: joined(names.get(reading)!, below), cid, size }
+      return dagSize === undefined ? row : { ...row, dagSize }
     }
     for (const reading of this.readings)
       for (const [below, found] of reading.source.entries)

@@ -13,7 +13,7 @@ export interface Changes {
   readBytes: number
 }
 
-/** The reading of one source, beside the record of its last one. */
+/** The reading of one source, beside the record of its last one. An entry that is taken over from that has its CID at once. */
 export class Reading implements Selection {
   readonly source: Source
   readonly #stamper: Stamper
@@ -22,6 +22,9 @@ export class Reading implements Selection {
   readonly #earlier: Listing | undefined
   /** The paths that are sent. Without this set, all are. */
   #sent: Set<string> | undefined
+  /** The earlier paths that the scan has not found. */
+  #gone: string[] = []
+  #keptFiles = 0
   #readFiles = 0
   #readBytes = 0
 
@@ -45,19 +48,34 @@ export class Reading implements Selection {
     const send = (path: string): void => {
       for (let above = path; !sent.has(above); above = parentOf(above)) sent.add(above)
     }
-    for (const [path, found] of this.source.entries) {
-      const known = this.#earlier!.get(path)
+    const [entries, earlier]: [Listing, Listing] = [this.source.entries, this.#earlier!]
+    let matched = 0
+    for (const [path, found] of entries) {
+      const known = earlier.get(path)
+      if (known !== undefined) matched++
       if (known?.stamp !== found.stamp || known.type !== found.type) send(path)
+      else {
+        found.cid = known.cid!
+        if (known.dagSize !== undefined) found.dagSize = known.dagSize
+        if (found.type !== 'directory') this.#keptFiles++
+      }
     }
+    if (matched < earlier.size)
+      this.#gone = earlier
+        .keys()
+        .filter((path) => !entries.has(path))
+        .toArray()
     for (const path of this.removed()) send(parentOf(path))
+    for (const path of sent) delete entries.get(path)!.cid
   }
 
   sendAll(): void {
-    ;[this.#sent, this.#readFiles, this.#readBytes] = [undefined, 0, 0]
+    ;[this.#sent, this.#keptFiles, this.#readFiles, this.#readBytes] = [undefined, 0, 0, 0]
+    for (const found of this.source.entries.values()) delete found.cid
   }
 
   choose(below: string, found: Found): boolean | string {
-    if (this.#sent?.has(below) === false) return false
+    if (this.#sent !== undefined && found.cid !== undefined) return false
     if (found.type === 'file') this.#stamper.begin()
     const known = this.#sent && this.#earlier!.get(below)
     return found.type === 'directory' && known?.type === 'directory' ? known.cid! : true
@@ -69,22 +87,27 @@ export class Reading implements Selection {
     this.#readBytes += found.size
   }
 
-  *removed(): Generator<string> {
-    const { entries } = this.source
-    for (const path of this.#sent === undefined ? [] : this.#earlier!.keys())
-      if (!entries.has(path) && entries.get(parentOf(path))?.type === 'directory') yield path
+  removed(): string[] {
+    return this.#absent().filter((path) => this.source.entries.get(parentOf(path))?.type === 'directory')
   }
 
-  /** @returns the entry of the last reading, if this one takes it over */
-  kept(below: string): Known | undefined {
-    return this.#sent?.has(below) === false ? this.#earlier!.get(below) : undefined
+  /** A file may also vanish between the scan and its reading. */
+  #absent(): string[] {
+    const hasVanished = (path: string): boolean => !this.source.entries.has(path) && this.#earlier!.has(path)
+    return this.#sent === undefined ? [] : [...this.#gone, ...this.#sent.values().filter(hasVanished)]
+  }
+
+  #sentEntries(): [string, Known][] {
+    const { entries } = this.source
+    if (this.#sent === undefined) return [...entries]
+    return [...this.#sent].flatMap((path): [string, Known][] => (entries.has(path) ? [[path, entries.get(path)!]] : []))
   }
 
   /** Call it when the node has reported every entry. @returns undefined for a first reading */
   changes(): Changes | undefined {
     if (this.#earlier === undefined) return undefined
-    const counts = { added: 0, changed: 0, removed: 0, unchanged: 0 }
-    for (const [path, found] of this.source.entries) {
+    const counts = { added: 0, changed: 0, removed: 0, unchanged: this.#keptFiles }
+    for (const [path, found] of this.#sentEntries()) {
       if (found.type === 'directory') continue
       const known = this.#earlier.get(path)
       if (known === undefined || known.type === 'directory') counts.added++
@@ -98,11 +121,9 @@ export class Reading implements Selection {
   async save(): Promise<void> {
     const entries: Listing = this.source.entries
     if (this.#record === undefined || (this.#sent?.size === 1 && entries.get('')!.cid === this.base)) return
-    for (const [path, found] of entries) {
-      const known = this.kept(path) ?? found
-      if (known.cid === undefined) return
-      if (known !== found) entries.set(path, known)
-    }
+    const sent = this.#sentEntries()
+    if (sent.some(([, { cid }]) => cid === undefined)) return
+    if (this.#sent !== undefined && this.#record.amend(this.#earlier!, sent, this.#absent())) return
     await this.#record.save({ entries, others: [], layout: this.#layout })
   }
 }

@@ -13,6 +13,8 @@ const DAY_MS = 86_400_000
 /** A directory may be away with its disk, so its record stays this long after its last use. */
 const ABSENT_MS = 90 * DAY_MS
 const HEADER_BYTES = 16_384
+/** A record is written anew once its amendments have this share of its entries. */
+const AMENDED_SHARE = 1 / 8
 
 /** An entry of a stored tree. Its stamp is that of the local file at a time when it had these bytes, or else empty. */
 export interface Known extends TreeEntry {
@@ -42,7 +44,13 @@ export interface Keeper {
 }
 
 type Row = [path: string, type: Known['type'], cid: string, size: number, stamp: string, more?: Partial<Known>]
-type Line = { format: number; path: string; layout?: string | undefined } | { entries: Row[] } | { others: Row[] }
+/** It turns the tree with the root `base` into another. */
+type Amendment = { base: string; changed: Row[]; removed: string[] }
+type Line =
+  | { format: number; path: string; layout?: string | undefined }
+  | { entries: Row[] }
+  | { others: Row[] }
+  | Amendment
 
 /**
  * The record of what the last `add` has read in one directory, or of what `get` has written there. It is a file of checksummed
@@ -53,6 +61,7 @@ export class RecordFile {
   readonly #name: string
   readonly #directories: string[]
   #loadedFrom: string | undefined
+  #amendedRows = 0
 
   constructor({ env, node, nodeDirectory }: Keeper, kind: 'read' | 'written', path: string) {
     const real = (given: string): string | undefined => orUndefined(() => realpathSync.native(given))
@@ -76,11 +85,32 @@ export class RecordFile {
       if (line === undefined || ('format' in line && line.format !== FORMAT)) return undefined
       if ('format' in line) record.layout = line.layout
       else if ('entries' in line) for (const row of line.entries) record.entries.set(row[0], entryOf(row))
+      else if ('base' in line) this.#apply(line, record.entries)
       else for (const row of line.others) record.others.push([row[0], entryOf(row)])
     }
     if (at === 0 || !isWhole(bytes)) return undefined
     if (at === bytes.length) this.#loadedFrom = file
     return record
+  }
+
+  /** Two commands may have amended the same tree at once. The later amendment then fits no longer. */
+  #apply({ base, changed, removed }: Amendment, entries: Listing): void {
+    this.#amendedRows += changed.length + removed.length
+    if (entries.get('')?.cid !== base) return
+    for (const path of removed) entries.delete(path)
+    for (const row of changed) entries.set(row[0], entryOf(row))
+  }
+
+  /**
+   * Appends a small change to the entries that were loaded.
+   *
+   * @returns false if the record must be saved instead
+   */
+  amend(loaded: Listing, changed: [string, Known][], removed: string[]): boolean {
+    const [file, rows] = [this.#loadedFrom, this.#amendedRows + changed.length + removed.length]
+    if (file === undefined || rows > loaded.size * AMENDED_SHARE) return false
+    const line = lineOf({ base: loaded.get('')!.cid!, changed: changed.map(rowOf), removed })
+    return orUndefined(() => (appendFileSync(file, line, { mode: 0o600 }), true)) ?? false
   }
 
   /** @returns false if no directory takes it */
@@ -134,14 +164,16 @@ function entryOf(row: Row): Known {
   return row[5] === undefined ? entry : Object.assign(entry, row[5])
 }
 
+function rowOf([path, { type, cid = '', size, stamp, link, mode, mtime, dagSize }]: [string, Known]): Row {
+  const row: Row = [path, type, cid, size, stamp]
+  if ((link ?? mode ?? mtime ?? dagSize) !== undefined) row.push({ link, mode, mtime, dagSize } as Partial<Known>)
+  return row
+}
+
 function appendRows(file: string, kind: 'entries' | 'others', entries: Iterable<[string, Known]>): void {
   const rows: Row[] = []
   const flush = (): void => appendFileSync(file, lineOf({ [kind]: rows.splice(0) } as Line))
-  for (const [path, { type, cid = '', size, stamp, link, mode, mtime, dagSize }] of entries) {
-    const row: Row = [path, type, cid, size, stamp]
-    if ((link ?? mode ?? mtime ?? dagSize) !== undefined) row.push({ link, mode, mtime, dagSize } as Partial<Known>)
-    if (rows.push(row) === LINE_ENTRIES) flush()
-  }
+  for (const entry of entries) if (rows.push(rowOf(entry)) === LINE_ENTRIES) flush()
   if (rows.length > 0) flush()
 }
 

@@ -53,6 +53,22 @@ describe('trees', () => {
       expect(root.changes).to.include({ unchanged: 4, readFiles: 4 })
     })
 
+    it('give the rows of a fresh reading after many small changes, which are only appended to their record', async () => {
+      const path = await tree(Object.fromEntries(Array.from({ length: 200 }, (_, n) => [`${n % 50}/${n}`, `${n}`])))
+      await settle()
+      await add(path)
+      for (const edit of [
+        () => (fs.rmSync(join(path, '7'), { recursive: true }), fs.writeFileSync(join(path, '7'), 'a file')),
+        () => (fs.rmSync(join(path, '7')), fs.renameSync(join(path, '8'), join(path, '7'))),
+        () => fs.writeFileSync(join(path, '7/8'), '9'),
+      ]) {
+        edit()
+        await settle()
+        expect((await run('add', '-r', path)).stdout).to.equal((await run('add', '-rn', path)).stdout)
+      }
+      expect((await run('add', '-r', path)).stderr).to.include('0 removed and 196 unchanged since the last add; read 0')
+    })
+
     it('become versions with the size of the whole tree, which every reading verb finds by --at', async () => {
       const path = await tree({ 'a/1': 'one', 'a/2': 'two', 'b/c/3': 'three' })
       const addAgain = () => run('add', '-rQ', path, '--name', 'counted')
