@@ -74,6 +74,7 @@ describe('a light node with the default rights', () => {
   it('leaves the owner able to take its pins over and to remove them', async () => {
     const [kept, unwanted] = [await add('laptop', 'kept'), await add('laptop', 'unwanted')]
     await mesh.did('desk', 'pin', 'add', kept)
+    expect(await mesh.did('laptop', 'pin', 'rm', kept)).to.include('stays pinned')
     await refused('laptop', 'pin', 'rm', kept)
     await mesh.did('desk', 'pin', 'rm', unwanted)
     expect(await pinned())

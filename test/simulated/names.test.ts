@@ -143,6 +143,8 @@ describe('names with versions', function () {
       await did('desk', 'name', 'mv', 'IMG_1.jpg', 'wedding.jpg')
       expect([await cat('wedding.jpg~1'), await numbers('wedding.jpg')]).to.deep.equal(['picture 1', [2, 1]])
       expect(await refused('desk', 'cat', 'IMG_1.jpg')).to.include('E_CID_INVALID')
+      const { stderr } = await mesh.kairos('desk', 'add', await write('wedding.jpg', 'another picture'))
+      expect(stderr).to.match(/came from .*IMG_1\.jpg/)
     })
   })
 

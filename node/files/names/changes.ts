@@ -262,11 +262,11 @@ async function rename(parts: NameParts, params: { name: string; to: string }, as
     throw new CodedError('E_NAME_CHANGED', `something is called ${to} already; nothing was changed`, {
       hint: 'choose another name',
     })
-  const { keep } = keepText(nameIn(cell.tree, name)?.keep)
+  const [{ keep }, source] = [keepText(nameIn(cell.tree, name)?.keep), nameIn(cell.tree, name)?.source?.path]
   for (const { number, time, isSet: _isSet, ...version } of all.filter(
     (one) => one.number > (done.at(-1)?.number ?? 0),
   ))
-    await versions.add({ ...version, terms: version.terms, name: to, keep, past: { time, number } })
+    await versions.add({ ...version, terms: version.terms, name: to, keep, source, past: { time, number } })
   await versions.remove(name, () => {
     if (isSetName(cell.tree, name) || (newestOf(cell.tree, name)?.number ?? 0) > all.at(-1)!.number)
       throw nameChanged(inCell(), name)

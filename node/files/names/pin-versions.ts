@@ -5,7 +5,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { counted, humanSize } from '../../base/cli/text.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
-import { mayAccess } from '../../base/http/rights.ts'
+import { demand, mayAccess } from '../../base/http/rights.ts'
 import { isInline } from '../content/index.ts'
 import {
   ClaimEdit,
@@ -161,6 +161,7 @@ export class VersionsOfPins implements PinVersions {
       ? namesOn(cell.tree, cid, 'set').find(({ name }) => newestOfSet(cell.tree, name) === cid)
       : undefined
     if (current !== undefined) throw isNewest(current.name, `${cid} stays pinned, because it`)
+    for (const { name } of isAll ? namesOn(cell.tree, cid, 'set') : []) demand(callerOf(signal), 'name.set', name)
     const claims = versionClaimsOn(cell.tree, cid).filter(
       (one) => isMeant(one.name) && (claimant ?? one.claimant) === one.claimant,
     )

@@ -93,7 +93,7 @@ export async function moveName(
   const { node, cell, own, migration } = names
   const [{ name, cid: text }, { caller, signal }] = [params, asker]
   own.checkNew(name)
-  const { keepers, audience } = parseReaders(node.membership, params)
+  const { keepers, audience: given } = parseReaders(node.membership, params)
   const path = isNameOrLabel(text) ? (await resolver.resolve({ text, caller, signal })).path : text
   const [cid, by] = [pinCidOf(await node.content.resolve(path, signal)), authorOf(caller, node.membership.self.peerId)]
   await cell.read()
@@ -111,6 +111,8 @@ export async function moveName(
   }
   vet()
   const before = shareOf(cell.tree, KIND, name)?.audience ?? []
+  // A share that has outlived an earlier name of this text must not pass to the new one.
+  const audience = given ?? (was === null && before.length > 0 ? [] : undefined)
   await checkFollowers(node, caller, [[name, cid]], signal)
   const isForeign = isNameOrLabel(text) && isForeignName(cell.tree, resolver.nameIn(text))
   if ((audience ?? before).length > 0) await requireShareable(node, { text, path, isForeign }, signal)

@@ -12,7 +12,7 @@ describe(`what release ${release} stored`, () => {
   let stage
   let contents
   const pinned = async (node, ...flags) =>
-    (await stage.json(node, ['pin', 'ls', ...flags])).pins.map(({ cid }) => cid).toSorted()
+    (await stage.json(node, ['pin', 'ls', '--features', ...flags])).pins.map(({ cid }) => cid).toSorted()
 
   before(async () => {
     stage = await Stage.open()
@@ -36,9 +36,9 @@ describe(`what release ${release} stored`, () => {
     expect(digest).to.equal(contents['large-sha256'])
   })
 
-  it('knows every version of its name, and its glyph', async () => {
+  it('knows the version of its name that is still pinned, and its glyph', async () => {
     const history = await stage.did('one', ['name', 'history', 'site', '--json'])
-    for (const version of ['site-1', 'site-2', 'site-3']) expect(history).to.include(contents[version])
+    expect(JSON.parse(history).versions.map(({ cid }) => cid)).to.deep.equal([contents['site-3']])
     expect(await stage.did('one', ['name', 'ls', '--json'])).to.include(contents.ipns)
     expect(await stage.did('one', ['glyph', 'ls', '--json'])).to.include(contents['glyph-2'])
   })

@@ -8,8 +8,11 @@ import { advice, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { Task } from '../../../base/host/task.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
+import { audienceOf } from '../../../mesh/shares/index.ts'
 import { ADDING, agreedNames, claimAs, editClaims, NOTED, readsOf, SET_APART } from '../../pins/index.ts'
+import { publications } from '../ipns/commands.ts'
 import { namesIn, versionsOf } from '../model.ts'
+import { KIND } from '../sharing.ts'
 import { versionAdd } from '../version-commands.ts'
 import type { Versions } from '../versions.ts'
 import { inOrder, notesOf, notesOn, pinsMatching, planNotes, removeNotes, type Note } from './notes.ts'
@@ -98,7 +101,7 @@ export class Migration {
     for (const { name } of notesOn({ cid }, this.#cell.tree)) await this.convert(name, signal)
   }
 
-  /** Numbers the values of a set name. The newest is pinned first if it is stored here: otherwise it may be long gone. */
+  /** Numbers the values of a set name. The newest of a private name is pinned first if it is stored here. */
   async adopt(name: string): Promise<void> {
     const cid = await this.#storedValue(name)
     const proposer = { cell: this.#cell, self: this.#node.membership.self.peerId }
@@ -125,7 +128,10 @@ export class Migration {
 
   async #storedValue(name: string): Promise<string | undefined> {
     const [cid] = unnumberedValues(this.#cell.tree, name)[0] ?? []
-    const isLoose = cid !== undefined && !isKept(this.#cell.tree, cid)
+    const { tree } = this.#cell
+    // Its owner may have unpinned the content to withdraw it, and a pin would serve it again.
+    const isPrivate = audienceOf(tree, KIND, name).length === 0 && publications.get(tree, name) === undefined
+    const isLoose = cid !== undefined && isPrivate && !isKept(tree, cid)
     return isLoose && (await this.#node.content.has(CID.parse(cid))) ? cid : undefined
   }
 
