@@ -3,6 +3,7 @@ import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import * as fc from 'fast-check'
+import { usageOf } from '../../node/app/library/node/stored.ts'
 import { addEntries, kuboLayout, localEntries } from '../../node/files/content/index.ts'
 import { settledStamp } from '../../node/base/storage/stamps.ts'
 import { foundMesh, type KairosNode } from '../../node/index.ts'
@@ -137,6 +138,33 @@ describe('a tree that is edited at random', () => {
     )
     await fc.assert(property, { numRuns: rounds(40, 4) })
     assert.ok(skipped > 0, 'no file was skipped')
+  })
+
+  it('reports the progress of each step to the library’s caller, up to its end', async () => {
+    const root = fs.mkdtempSync(join(folder, 'tree-'))
+    const [copy, source, name] = [`${root}.copy`, { path: root }, 'watched']
+    for (let at = 0; at < 70; at++) fs.writeFileSync(join(root, `${at}`), `file ${at}`.padEnd(1000))
+    async function lastOf(work: (options: object) => Promise<unknown>) {
+      const last = {}
+      await work({ onProgress: (progress) => (last[progress.step] = progress) })
+      return last as Record<string, { done: number; total?: number; holder?: string }>
+    }
+    const added = await lastOf((options) => node.add(source, { ...options, name, wait: true }))
+    assert.ok(added.scan.done > 0 && added.send.done >= 70_000)
+    assert.ok((await lastOf((options) => node.get(name, copy, options))).receive.done >= 70_000)
+    for (const file of ['1', '2']) fs.writeFileSync(join(root, file), `new ${file}`.padEnd(1000))
+    const compared = await lastOf((options) => node.diff(name, source, options))
+    assert.ok(compared.compare.done >= 2000)
+    assert.equal(compared.diff.done, 2)
+    await node.add(source, { name, wait: true })
+    const { receive } = await lastOf((options) => node.updateCopy(name, copy, options))
+    assert.deepEqual(receive, { step: 'receive', done: 2000, total: 2000 })
+    const { verify } = await lastOf((options) => node.verifyCopies(name, { ...options, at: 1 }))
+    assert.deepEqual(verify, { step: 'verify', done: 71, total: 71, holder: 'desk' })
+    // A node reports on `du` only after it has worked for a while, so these rows stand in for a large store.
+    const rows = () => [...[1, 2].map((pins) => ({ type: 'progress', pins, totalPins: 2 })), { type: 'total' }]
+    const { measure } = await lastOf((options) => usageOf({ rows } as never, name, options))
+    assert.deepEqual(measure, { step: 'measure', done: 2, total: 2 })
   })
 
   it('loses no local edit in an update', async () => {

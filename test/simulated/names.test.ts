@@ -81,6 +81,30 @@ describe('names with versions', function () {
       expect((await mesh.json('desk', 'name', 'ls', '名')).entries.map(({ name }) => name)).to.deep.equal([long])
     })
 
+    it('may have slashes, and stand for the content itself', async () => {
+      const cid = await add('report', 'of may', '--name', 'reports/may')
+      await addTree('plots', 'a plot', '--name', 'lab/2030/plots')
+      await addTree('plots', 'a better plot', '--name', 'lab/2030/plots')
+      expect(cid).to.equal(await add('report', 'of may', '--only-hash'))
+      for (const node of ['desk', 'tablet'])
+        for (const [text, content] of [
+          ['reports/may', 'of may'],
+          ['lab/2030/plots/a', 'a better plot'],
+          ['@lab/2030/plots~1/a', 'a plot'],
+        ])
+          expect(await did(node, 'cat', text)).to.equal(content)
+      expect(await refused('desk', 'name', 'mv', 'reports/may', ' ')).to.include('only spaces')
+    })
+
+    it('are spelt in a hint as a command takes them, and suggested only for a typo', async () => {
+      for (const text of ['1', '2']) await add('-dash', text)
+      expect(await refused('desk', 'cat', '@-dash~2')).to.include('name history @-dash')
+      expect(await numbers('@-dash')).to.deep.equal([2, 1])
+      expect(await refused('desk', 'name', 'history', '@-dahs')).to.include('did you mean -dash?')
+      await add('lab', 'lab')
+      expect(await refused('desk', 'name', 'history', 'Café')).not.to.include('did you mean')
+    })
+
     it('are not made by -w, by unnamed input or by a label', async () => {
       const cids = [
         await add('wrapped', 'wrapped', '-w'),
@@ -167,6 +191,31 @@ describe('names with versions', function () {
       for (const cid of cids) expect(await isPinned(cid)).to.equal(false)
     })
 
+    it('show their copies on a light node too, and are chosen by --at wherever one is examined', async () => {
+      const cids = []
+      for (let turn = 1; turn <= 9; turn++) cids.push(await add('ledger', `ledger ${turn}`))
+      await eventually('each has its copy', async () =>
+        (await history('ledger', 'tablet')).every(({ total }) => total?.held === 1),
+      )
+      for (const verb of [['du'], ['pin', 'status']]) {
+        expect(await did('desk', ...verb, 'ledger', '--at', '2')).to.include(cids[1])
+        expect(await refused('desk', ...verb, '--at', '2')).to.include('--at needs a name')
+      }
+      expect(await did('desk', 'pin', 'verify', 'ledger', '--at', '2', '--all')).to.include('1 of 1 copy is whole')
+      expect(await refused('desk', 'pin', 'verify', 'ledger', '--at', '10')).to.include('E_VERSION_UNKNOWN')
+      expect(await refused('tablet', 'du', 'ledger')).not.to.include('--peer')
+    })
+
+    it('say what going back, dropping and a rule have done', async () => {
+      const first = await add('plan', 'plan 1')
+      await add('plan', 'plan 2')
+      const said = async (...args: string[]) => (await mesh.kairos('desk', 'name', ...args)).stderr
+      expect(await said('revert', 'plan')).to.include('plan is now at version 3')
+      expect(await did('desk', 'name', 'rm', 'plan', '--at', '2')).to.include(`whose newest version is ${first}`)
+      expect(await said('keep', 'plan', '5')).to.include('by the rule --keep 5')
+      expect(await said('keep', 'plan', 'all')).to.include('keeps all its versions')
+    })
+
     it('are read in pages, and removed whole', async () => {
       for (let turn = 0; turn < 70; turn++) await add('counter', String(turn % 2))
       const rows = (await did('desk', 'name', 'history', 'counter', '--all', '--limit', '30', '--json')).split('\n')
@@ -204,7 +253,7 @@ describe('names with versions', function () {
       expect(outcome.stderr)
         .to.include('E_QUOTA')
         .and.include('old versions')
-        .and.match(/kairos .*name keep dump 1/)
+        .and.match(/kairos .*name keep dump 1.*from then on/)
       await did('small', 'name', 'keep', 'dump', '1')
       await eventually('there is room', async () => (await grow(turn)).code === 0)
       await mesh.end('small')
@@ -244,7 +293,14 @@ describe('names with versions', function () {
       })
       expect(await numbers('home/trial', 'beta')).to.deep.equal([3, 2])
       expect(await did('beta', 'cat', '@home/trial~1/a')).to.equal('results 1')
-      expect(await refused('beta', 'cat', '@home/trial~2/a')).to.include('E_VERSION_UNKNOWN')
+      expect(await refused('beta', 'cat', '@home/trial~2/a'))
+        .to.include('E_VERSION_UNKNOWN')
+        .and.include('name history home/trial')
+      expect(await refused('beta', 'cat', '@home/Trial/a')).to.include('as in @home/trial')
+      for (const args of [['revert'], ['rm'], ['keep', '1'], ['mv', 'mine']])
+        expect(await refused('beta', 'name', args[0], 'home/trial', ...args.slice(1))).to.include(
+          'belongs to the cell home',
+        )
       expect(await refused('beta', 'cat', '@home/trial/a', '--at', '1')).to.include('E_VERSION_UNKNOWN')
       await refused('beta', 'cat', `${secret}/a`, '--timeout', '10s')
       await eventually('the keeper has released the first', async () =>
@@ -262,6 +318,16 @@ describe('names with versions', function () {
       )
       expect(await numbers('home/trial', 'beta')).to.deep.equal([5])
       await refused('beta', 'cat', `${hidden}/a`, '--timeout', '10s')
+    })
+
+    it('are named when they fill the space at a keeper', async () => {
+      await did('beta', 'host', 'allow', 'home', '--space', '1MiB')
+      await addTree('scans', '1'.repeat(700_000), '--with', 'beta', '--wait')
+      await write('scans/a', '2'.repeat(700_000))
+      const { stderr } = await mesh.kairos('desk', 'add', '-r', path('scans'), '--with', 'beta')
+      expect(stderr).to.match(/Earlier versions take space there.* du home/)
+      expect(await did('beta', 'du', 'home')).to.include((await history('scans'))[1].cid)
+      await did('beta', 'host', 'allow', 'home', '--space', '1GiB')
     })
 
     it('refuse another source and an empty directory', async () => {

@@ -164,7 +164,7 @@ function asOrder(summary: string): string {
       verb
         .toLowerCase()
         .replace(/ies$/, 'y')
-        .replace(/(?<=sh|ch|ss|x)es$|s$/, ''),
+        .replace(/(?<=sh|ch|ss|x|o)es$|s$/, ''),
     )
     .replace(/\. (\w)/g, (_, letter: string) => `; ${letter.toLowerCase()}`)
     .replace(/\.$/, '')

@@ -5,20 +5,21 @@ import { peerFlag } from '../../base/cli/peer-flag.ts'
 import { countArgument, examples, longFlag, type Register } from '../../base/cli/program.ts'
 import { createStatusLine, percent } from '../../base/cli/progress.ts'
 import { humanSize, list } from '../../base/cli/text.ts'
+import { atFlag } from '../pins/index.ts'
 import type { UsageEntry, UsageTotal } from './routes.ts'
 import { usageRows } from './usage.ts'
 
 export const register: Register = (program, io) => {
-  const command = longFlag(program.command('du [name]'), io)
+  const command = atFlag(longFlag(program.command('du [name]'), io))
     .description('show what takes the room on this node, and what dropping each thing would free')
     .option(
       '--limit <count>',
       'how many entries to list; the others are added up (40 by default)',
       countArgument(1, 100_000),
     )
-    .action(async (text: string | undefined, { limit }: { limit?: number }) => {
+    .action(async (text: string | undefined, flags: { limit?: number; at?: string }) => {
       const [line, entries] = [createStatusLine(io), [] as UsageEntry[]]
-      for await (const row of usageRows(createClient(io), text, limit)) {
+      for await (const row of usageRows(createClient(io), text, flags)) {
         if (row.type === 'progress') line.show(() => `${percent(row.pins, row.totalPins)} of the pins measured`)
         else line.clear()
         if (io.flags.json) await io.row(row, () => '')

@@ -131,7 +131,7 @@ async function groupOfPin(node: NodeContext, path: string, signal: AbortSignal):
     'E_PIN_UNKNOWN',
     `${node.membership.self.name} holds no copy of ${path}, so it takes no room here`,
     {
-      hint: '`kairos pin status` names the holders, and `--peer NODE` asks one of them',
+      hint: `\`kairos pin status\` names the holders, ${node.membership.self.role === 'full' ? 'and `--peer NODE` asks one of them' : 'on which you can run this command'}`,
     },
   )
 }

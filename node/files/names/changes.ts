@@ -1,5 +1,6 @@
 // The routes that change names. Each change of a set name is an event, and so in the journal of this node.
 import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Caller } from '../../base/http/caller.ts'
@@ -106,7 +107,7 @@ async function described(
 
 /** Finds the name of this cell that a text means, after all that was agreed before. @throws {CodedError} E_NAME_UNKNOWN */
 async function meant(
-  { inCell }: NameParts,
+  { node, inCell, proofs, resolver }: NameParts,
   text: string,
   { caller, signal }: Asker,
 ): Promise<{ history: History; back: number }> {
@@ -122,7 +123,15 @@ async function meant(
       return { history: visibleTo(caller, history), back }
     }
   if (!mayRead(caller, 'added', '')) demand(caller, 'name.set', plainName(text))
-  return own.refuse(plainName(text))
+  const [other] = resolver.parts(text)
+  if (other === node.membership.self.cell || !proofs.isCell(other)) return own.refuse(plainName(text))
+  throw new CodedError(
+    'E_INVALID_INPUT',
+    `${plainName(text)} belongs to the cell ${other}, and only that cell can change it`,
+    {
+      hint: suggest`${command('name set', ['NEW', `@${plainName(text)}`], { if: 'chosen' })} keeps its content under a name of this cell`,
+    },
+  )
 }
 
 async function wholeName(parts: NameParts, text: string, asker: Asker): Promise<string> {
@@ -240,6 +249,8 @@ async function rename(parts: NameParts, params: { name: string; to: string }, as
   const [{ node, inCell }, { caller, signal }] = [parts, asker]
   const { cell, versions, migration, own } = inCell()
   const [name, to] = [await wholeName(parts, params.name, asker), usualName(params.to)]
+  if (to.trim() === '')
+    throw new CodedError('E_INVALID_INPUT', 'the new name has only spaces, so nothing could read it')
   if (isSetName(cell.tree, name))
     throw new CodedError('E_INVALID_INPUT', `${name} is a set name, on which others rely, so it cannot be renamed`, {
       hint: `\`kairos name set NEW @${name}\` gives its newest version a second name`,

@@ -87,6 +87,9 @@ function registerChanges(name: Command, io: Io): void {
     flags: { at: { ...AT, help: 'the version with this number, or that of a time such as 7d' } },
     examples: ['kairos name revert survey', 'kairos name revert survey --at 3'],
     text: (document) => movedText(io, document),
+    after({ name: text, version }) {
+      if (version?.isNew && !io.flags.json) io.note(printable(`${text} is now at version ${version.number}`))
+    },
   })
   routeVerb(name, io, removeName, {
     flags: { was: { value: 'cid' }, at: AT },
@@ -108,7 +111,8 @@ function registerChanges(name: Command, io: Io): void {
     examples: ['kairos name keep survey 5', 'kairos name keep survey 30d', 'kairos name keep survey all'],
     text: ({ name: text, count = 0, dropped }) =>
       printable(`${text} has ${counted(count, 'version')}, and has dropped ${dropped}`),
-    after({ dropped, isWaiting }) {
+    after({ keep, dropped, isWaiting }) {
+      if (!io.flags.json) io.note(ruleText(keep))
       if (isWaiting) io.note('Further versions go once the newest has its copies.')
       if (dropped > 0) advise(io, 'a node frees their room when it needs it, or at once with `kairos repo gc`')
     },
@@ -132,8 +136,7 @@ function registerHistory(name: Command, io: Io): void {
       if (all === undefined) {
         const document = await load(before)
         await io.document(document, (width) => historyText(document, width))
-        if (document.keep !== undefined && !io.flags.json)
-          io.note(`This name drops old versions, by the rule --keep ${document.keep}.`)
+        if (document.keep !== undefined && !io.flags.json) io.note(ruleText(document.keep))
         if (document.next !== null && !io.flags.json) noteCut(io, `there are more: --before ${document.next}, or --all`)
         return
       }
@@ -148,6 +151,8 @@ function registerHistory(name: Command, io: Io): void {
   examples(command, 'kairos name history survey', 'kairos name history alpha/survey --all --json')
 }
 
+const ruleText = (keep: string | undefined): string =>
+  keep === undefined ? 'This name keeps all its versions.' : `This name drops old versions, by the rule --keep ${keep}.`
 const sizeText = (bytes: number | undefined): string => (bytes === undefined ? '-' : humanSize(bytes))
 const copiesText = (total: { held: number; planned: number } | undefined): string =>
   total ? `${total.held} of ${total.planned}` : '-'
@@ -248,6 +253,8 @@ function movedText(io: Io, { name, cid, was, heldBack, audience, version }: Name
 
 function removedText({ name, cid, number, now = null }: NameRemovalDocument): string {
   return printable(
-    now === null ? `${name} is removed; it was ${cid}` : `dropped version ${number} of ${name}, which now means ${now}`,
+    now === null
+      ? `${name} is removed; it was ${cid}`
+      : `dropped version ${number} of ${name}, whose newest version is ${now}`,
   )
 }

@@ -49,12 +49,9 @@ export function reading(route: typeof routes, parts: NameParts): Handler[] {
       }
     }),
     serve(route.showNameHistory, async (call) => {
-      const { name, copies, ...paging } = call.params
+      const { name, ...paging } = call.params
       const page = await resolver.history(name, paging, call)
-      const isOwn = !resolver.called(name).includes('/') || page.kind === 'added'
-      const { withTotals } = await import('./shared-names.ts')
-      const versions = copies && isOwn ? await withTotals(node, page.versions, call.signal) : page.versions
-      return { ...page, versions, names: authorsOf(node, versions) }
+      return { ...page, names: authorsOf(node, page.versions) }
     }),
     serve(route.proveName, async function* ({ params: { name, from }, signal }) {
       yield await proofs.file(...resolver.parts(name), signal, from)

@@ -4,7 +4,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
-import { plainName, timeOf, type HistoryPage, type VersionRow } from '../pins/index.ts'
+import { nameWord, plainName, timeOf, type HistoryPage, type VersionRow } from '../pins/index.ts'
 import type { Keep, Version } from './model.ts'
 import { isExplicit } from './spelling.ts'
 
@@ -55,7 +55,7 @@ export function choose(history: History, { back, at }: Choice): Listed {
     'E_VERSION_UNKNOWN',
     `${name} has no version ${which}${at !== undefined && back > 0 ? ` with ${back} before it` : ''}`,
     {
-      hint: suggest`${command('name history', [name])} lists its ${counted(count, 'version')}`,
+      hint: suggest`${command('name history', [nameWord(name)])} lists its ${counted(count, 'version')}`,
     },
   )
 }

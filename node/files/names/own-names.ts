@@ -122,7 +122,9 @@ export function unknownName(name: string, cells: readonly string[], nearest?: st
 const byId = (one: string, other: string): number => (idOf(one) < idOf(other) ? -1 : 1)
 
 function nearestOf(asked: string, known: Iterable<string>): string | undefined {
-  let [nearest, least]: [string | undefined, number] = [undefined, Math.min(FARTHEST, asked.length - 1) + 1]
+  // A name in which most letters differ is no typo.
+  const farthest = Math.min(FARTHEST, asked.length - 1, Math.ceil(asked.length / 2))
+  let [nearest, least]: [string | undefined, number] = [undefined, farthest + 1]
   for (const name of known) {
     if (Math.abs(name.length - asked.length) >= least) continue
     const distance = editDistance(asked, name.toLowerCase())

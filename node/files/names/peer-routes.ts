@@ -45,6 +45,7 @@ export const askHistory = definePeerRoute({
     back: count.exactOptional(),
     at: atParam,
     stale: z.boolean().exactOptional(),
+    copies: z.boolean().exactOptional(),
     withoutAdded,
     proved: z.strictObject({ cid: z.string().max(256), time: count }).exactOptional(),
   }),

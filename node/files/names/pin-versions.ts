@@ -16,6 +16,7 @@ import {
   newestOfSet,
   OWNER,
   requireOwnersRights,
+  nameWord,
   termsOf,
   versionClaimsOn,
   type Addition,
@@ -233,7 +234,7 @@ export class VersionsOfPins implements PinVersions {
     if (largest === undefined) return undefined
     const size = largest.bytes > 0 ? ` of up to ${humanSize(largest.bytes)}` : ''
     const more = others.length === 0 ? '' : `, and ${counted(others.length, 'other name')} some more`
-    return suggest`old versions take room: ${largest.name} has ${counted(largest.count, 'earlier version')}${size}${more}; ${command('name keep', [largest.name, '1'], { if: 'chosen' })} drops them`
+    return suggest`old versions take room: ${largest.name} has ${counted(largest.count, 'earlier version')}${size}${more}; ${command('du')} shows what each name would free, and ${command('name keep', [nameWord(largest.name), '1'], { if: 'chosen' })} drops them, and keeps only the newest from then on`
   }
 }
 

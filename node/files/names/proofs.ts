@@ -217,11 +217,14 @@ function versionsOf(root: Uint8Array, name: string, path: readonly Uint8Array[])
 
 /** @throws {CodedError} E_NAME_UNKNOWN */
 export function refuseUnknown(cell: string, name: string): never {
+  // A shared name has no capitals, although the directory that it came from may have.
+  const lower = name.toLowerCase()
+  const spelling = lower === name ? '' : `a shared name is in lower case, as in @${cell}/${lower}; `
   throw new CodedError(
     'E_NAME_UNKNOWN',
     `nothing is called ${name} in the cell ${cell}, or it is not shared with this node`,
     {
-      hint: `\`kairos name ls\` lists what you may read, and a new name is known within seconds; the operator of ${cell} shares a name with \`name set ${name} @${name} --share CELL\``,
+      hint: `${spelling}\`kairos name ls\` lists what you may read, and a new name is known within seconds; the operator of ${cell} shares a name with \`name set ${lower} @${name} --share CELL\``,
     },
   )
 }

@@ -32,7 +32,12 @@ import { askHistory } from './peer-routes.ts'
 import { refuseUnknown, type NameProofs } from './proofs.ts'
 import { isExplicit, segmentsOf, usualName, withoutStep } from './spelling.ts'
 
-type Paging = { limit: number; before?: number | undefined; stale?: boolean | undefined } & Partial<Choice>
+type Paging = {
+  limit: number
+  before?: number | undefined
+  stale?: boolean | undefined
+  copies?: boolean | undefined
+} & Partial<Choice>
 type Asker = { caller: Caller; signal: AbortSignal }
 
 /** What names stand for: those of this node's cell, `@CELL/NAME` of any other, and `/ipns/KEY`. */
@@ -212,8 +217,12 @@ export class Resolver {
       kind === 'set' && demandToRead(caller, kind, name),
       mayRead(caller, kind, name)
     )
-    const shown = (history: History | undefined) =>
-      history && isShown(history) ? pageOf(visibleTo(caller, history), paging) : undefined
+    const shown = async (history: History | undefined): Promise<HistoryPage | undefined> => {
+      const page = history && isShown(history) ? pageOf(visibleTo(caller, history), paging) : undefined
+      if (page === undefined || !paging.copies) return page
+      const { withTotals } = await import('./shared-names.ts')
+      return { ...page, versions: await withTotals(this.#node, page.versions, asker.signal) }
+    }
     if (this.#own !== undefined) {
       if (!stale) await cellState!.read()
       return shown(await this.#own.history(name, asker.signal))
@@ -253,7 +262,7 @@ export class Resolver {
       values.map(([cid, by, time]) => ({ cid, by, time })),
     )
     if (paging === undefined) return pageOf(proved, { limit: 1 })
-    const { stale: _, ...wanted } = paging
+    const { stale: _, copies: _copies, ...wanted } = paging
     const params = JSON.parse(
       JSON.stringify({ name, ...wanted, proved: { cid: values[0][0], time: values[0][2] } }),
     ) as never

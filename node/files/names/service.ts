@@ -221,7 +221,8 @@ function servePeers(node: NodeContext, resolver: Resolver): Handler[] {
       const caller = withoutAdded ? withoutPinRead(own) : own
       const { name, proved: _proved, ...paging } = params
       const isOfCell = peer.cell === node.membership.self.cell && READERS.includes(peer.role)
-      if (isOfCell) return (await resolver.ofOwnCell(name, paging, { caller, signal })) ?? null
+      const copies = paging.copies === true && holds(peer.allow, ['pin.read'])
+      if (isOfCell) return (await resolver.ofOwnCell(name, { ...paging, copies }, { caller, signal })) ?? null
       return holds(peer.allow, ['name.read'])
         ? (await import('./shared-names.ts')).historyFor(node, peer, params)
         : null

@@ -49,7 +49,7 @@ export async function withTotals<Row extends VersionRow>(
 export function historyFor(
   node: NodeContext,
   { peerId, cell }: Member,
-  { name, proved, stale: _stale, ...paging }: ParamsOf<typeof askHistory>,
+  { name, proved, stale: _stale, copies: _copies, ...paging }: ParamsOf<typeof askHistory>,
 ): HistoryPage | null {
   const { tree } = node.cellState!
   if (!isSetName(tree, name) || !mayReadName(node, peerId, name) || unnumberedValues(tree, name).length > 0) return null
@@ -60,7 +60,9 @@ export function historyFor(
     if (readable.length > 0 || (cid === proved?.cid && time === proved.time))
       readable.push({ number, cid, by, time, bytes, files })
   }
-  return readable.length === 0 ? null : pageOf(historyOf(name, 'set', readable), paging)
+  if (readable.length === 0) return null
+  // A refusal must spell the name as the other cell types it.
+  return { ...pageOf(historyOf(`${node.membership.self.cell}/${name}`, 'set', readable), paging), name }
 }
 
 /** Answers another cell. */

@@ -1,6 +1,9 @@
 // Reads what people type for a name: `NAME`, `@NAME` and `@NAME~1`, each with a path below it.
 import { MAX_NAME_CHARS } from './model.ts'
 
+/** A path can follow only a name with at most this many slashes, because each reading costs a look-up. */
+const MAX_SLASHES = 4
+
 /** One way to read a text. */
 export interface Reading {
   name: string
@@ -33,6 +36,9 @@ export function readingsOf(text: string): Reading[] {
   const spelt: [name: string, below: string[]][] = [
     [exact, below],
     [first, below],
+    ...below
+      .slice(0, MAX_SLASHES)
+      .map((_, at): [string, string[]] => [[exact, ...below.slice(0, at + 1)].join('/'), below.slice(at + 1)]),
     [bare, []],
   ]
   if (isExplicit(text)) spelt.push([`@${exact}`, below], [text, []])

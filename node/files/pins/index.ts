@@ -94,7 +94,7 @@ export { grantsOn, rootsChangedBy, type Grant } from './marks/grants.ts'
 export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'
 export { ALSO_KEPT_FOR, isEpochPin, KEPT_FOR, withoutKey } from './marks/marks.ts'
-export { atArgument, atFlag, contentMeant, contentToRead } from './meant.ts'
+export { atArgument, atFlag, contentMeant, contentToRead, nameForAt } from './meant.ts'
 export {
   aboutName,
   historyPage,
@@ -186,4 +186,4 @@ export {
 } from './optional.ts'
 export { countCopies, holdsAll } from './copies/count.ts'
 export { followName, unfollowName, askedName, followRow } from './follow-routes.ts'
-export { plainName, SET_APART } from './plain-name.ts'
+export { nameWord, plainName, SET_APART } from './plain-name.ts'

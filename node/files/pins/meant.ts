@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { printable } from '../../base/cli/text.ts'
@@ -14,7 +15,8 @@ const forNode = (text: string, { kind, path }: Resolved): string => (kind === 's
  *
  * @returns what the API takes: `CID[/path]`, or `@NAME[/path]`
  */
-export async function contentMeant(client: Client, text: string): Promise<string> {
+export async function contentMeant(client: Client, text: string, at?: string): Promise<string> {
+  if (at !== undefined) return (await client.ask(resolveName, { path: text || ' ', at })).path
   if (isNamed(text)) return text.trimStart()
   return contentPath(text) ?? forNode(text, await client.ask(resolveName, { path: text || ' ' }))
 }
@@ -31,6 +33,12 @@ export async function contentToRead(client: Client, io: Io, text: string, at?: s
 
 /** commander's parser for a version: its number, or a time. */
 export const atArgument = (text: string): string => (/^\d+$/.test(text) ? text : new Date(readTime(text)).toISOString())
+
+/** For the verbs whose name is optional. @throws {CodedError} E_USAGE without a name */
+export function nameForAt(text: string | undefined): string {
+  if (text === undefined) throw new CodedError('E_USAGE', '--at needs a name')
+  return text
+}
 
 export function atFlag(command: Command, subject = 'for a name'): Command {
   return command.option(

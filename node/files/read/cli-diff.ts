@@ -10,7 +10,15 @@ import { staleFlag } from '../../base/cli/stale.ts'
 import { humanSize, printable, shellWord } from '../../base/cli/text.ts'
 import { Omissions, type DiffRow } from '../content/index.ts'
 import { atFlag, contentToRead } from '../pins/index.ts'
-import { diffTrees, keeperOf, ruleFlags, type Rules, type Side } from '../trees/index.ts'
+import {
+  diffTrees,
+  keeperOf,
+  progressText,
+  ruleFlags,
+  type Rules,
+  type Side,
+  type TreeProgress,
+} from '../trees/index.ts'
 
 export const register: Register = (program, io) => {
   const command = ruleFlags(atFlag(staleFlag(program.command('diff <from> <to>'), io), 'for the first name'))
@@ -18,14 +26,19 @@ export const register: Register = (program, io) => {
     .action(async (from: string, to: string, { at, ...rules }: Rules & { at?: string }) => {
       const [client, line, omitted] = [createClient(io), createStatusLine(io), new Omissions()]
       const sides = await Promise.all([sideOf(client, io, from, at), sideOf(client, io, to)])
-      const context = { client, keeper: keeperOf(io), signal: io.signal, show: line.show }
+      // Only one side may be local, so a bare word beside a local path is not in doubt.
+      for (const text of sides.every((side) => typeof side === 'string') ? new Set([from, to]) : [])
+        if (isHere(text, text === from ? at : undefined))
+          io.note(printable(`${text} means what is stored; the local one is ${shellWord(`./${text}`)}`))
+      const report = (progress: TreeProgress): void => line.show(() => progressText(progress))
+      const context = { client, keeper: keeperOf(io), signal: io.signal, report }
       const counts = { added: 0, changed: 0, removed: 0, renamed: 0 }
       try {
         for await (const row of diffTrees(context, ...sides, rules, omitted)) {
           counts[row.change]++
           // In a terminal, the rows themselves show the progress.
           if (io.stdout.isTTY) line.clear()
-          else line.show(() => `found ${counts.added + counts.changed + counts.removed + counts.renamed} differences`)
+          else report({ step: 'diff', done: counts.added + counts.changed + counts.removed + counts.renamed })
           await io.row(row, () => describe(row))
         }
       } finally {
@@ -38,18 +51,18 @@ export const register: Register = (program, io) => {
   examples(command, 'kairos diff @survey~1 @survey', 'kairos diff survey survey --at 7d', 'kairos diff survey ./survey')
 }
 
+const isStored = (text: string, at?: string): boolean =>
+  at !== undefined || isNamed(text) || contentPath(text) !== undefined
+const isHere = (text: string, at?: string): boolean => !isStored(text, at) && existsSync(text)
+
 /** A bare word may be both a name and a directory. It is the name if there is one. */
 async function sideOf(client: Client, io: Io, text: string, at?: string): Promise<Side> {
-  const isStored = at !== undefined || isNamed(text) || contentPath(text) !== undefined
-  const isHere = !isStored && existsSync(text)
-  if (!isStored && (/^\.\.?([/\\]|$)/.test(text) || isAbsolute(text) || (isHere && text.endsWith('/'))))
+  if (!isStored(text, at) && (/^\.\.?([/\\]|$)/.test(text) || isAbsolute(text) || (isHere(text) && text.endsWith('/'))))
     return { path: text }
   try {
-    const stored = await contentToRead(client, io, text, at)
-    if (isHere) io.note(printable(`${text} means what is stored; the local one is ${shellWord(`./${text}`)}`))
-    return stored
+    return await contentToRead(client, io, text, at)
   } catch (error) {
-    if (isHere && /^E_(CID_INVALID|NAME_UNKNOWN)$/.test(codeOf(error))) return { path: text }
+    if (isHere(text, at) && /^E_(CID_INVALID|NAME_UNKNOWN)$/.test(codeOf(error))) return { path: text }
     throw error
   }
 }

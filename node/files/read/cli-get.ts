@@ -10,7 +10,7 @@ import { createProgress, createStatusLine } from '../../base/cli/progress.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
-import { getTree, keeperOf, updateTree } from '../trees/index.ts'
+import { getTree, keeperOf, progressText, updateTree, type TreeProgress } from '../trees/index.ts'
 
 /** The user must look at each file that an update has kept, so many are named. */
 const MAX_KEPT_NAMED = 100
@@ -70,8 +70,11 @@ export const register: Register = (program, io) => {
 
 async function updateCopy(io: Io, client: Client, options: Parameters<typeof updateTree>[1]): Promise<void> {
   const line = createStatusLine(io)
-  const context = { client, keeper: keeperOf(io), signal: io.signal, show: line.show }
-  const update = await updateTree(context, options).finally(line.clear)
+  const report = (progress: TreeProgress): void => line.show(() => progressText(progress))
+  const context = { client, keeper: keeperOf(io), signal: io.signal, report }
+  let needsFrom = false
+  const onUnrecorded = (): void => void (needsFrom = options.from === undefined)
+  const update = await updateTree(context, { ...options, onUnrecorded }).finally(line.clear)
   const { added, changed, removed, unchanged, kept, localOnly } = update
   const output = options.target
   const counts = `${added} added, ${changed} changed, ${removed} removed, ${unchanged} unchanged`
@@ -87,6 +90,8 @@ async function updateCopy(io: Io, client: Client, options: Parameters<typeof upd
   )
   io.stderr.write(`warning: kept, because no earlier get has written them as they are: ${printable(names)}\n`)
   io.note('To take the version’s files instead, move these away and run the command again.')
+  if (needsFrom)
+    io.note(printable(`No get has written ${output}. If it holds a stored version, name that version with --from.`))
 }
 
 async function* fileOrTar(client: Client, path: string): AsyncIterable<Uint8Array> {

@@ -57,7 +57,7 @@ async function* diffLocal(
   )
   const version = await fetchListing(context, stored, records[0]?.entries)
   using tree = new LocalTree(path)
-  const onProgress = (count: number): void => context.show?.(() => `looked at ${count} entries`)
+  const onProgress = (done: number): void => context.report({ step: 'scan', done })
   const isWanted = (below: string): boolean => version.has(below)
   const local = await scanTree(tree, { ...options, isWanted, onProgress }, omitted)
   const bytes = new LocalBytes(context, tree, options.dereference)

@@ -2,6 +2,7 @@ import { checkName } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
 import { listTree, parentOf } from '../content/index.ts'
+import type { TreeProgress } from './progress.ts'
 import type { Keeper, Listing } from './records.ts'
 
 /** What the work on a local directory needs. */
@@ -9,15 +10,15 @@ export interface TreeContext {
   client: Client
   keeper: Keeper
   signal: AbortSignal
-  /** Shows how far long work has come. */
-  show?(text: () => string): void
+  /** Hears how far the work has come, for each entry or chunk. */
+  report(progress: TreeProgress): void
 }
 
 /**
  * Lists a stored tree. The node sends only what differs from a listing that is known, whose other entries are taken over
  * as the same objects.
  */
-export async function fetchListing({ client, show }: TreeContext, path: string, known?: Listing): Promise<Listing> {
+export async function fetchListing({ client, report }: TreeContext, path: string, known?: Listing): Promise<Listing> {
   const listing: Listing = new Map(known)
   /** The earlier entries of these directories are gone. */
   const replaced = new Set<string>()
@@ -26,7 +27,7 @@ export async function fetchListing({ client, show }: TreeContext, path: string, 
     if (!row.isPartial && listing.get(row.path)?.type === 'directory') replaced.add(row.path)
     if (!row.isPartial) listing.delete(row.path)
     if (row.entry !== undefined) fresh.set(row.path, { ...row.entry, stamp: '' })
-    show?.(() => `listed ${fresh.size} entries`)
+    report({ step: 'list', done: fresh.size })
   }
   if (replaced.size > 0)
     for (const below of known!.keys())

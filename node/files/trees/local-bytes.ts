@@ -3,7 +3,6 @@ import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import * as Digest from 'multiformats/hashes/digest'
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { humanSize } from '../../base/cli/text.ts'
 import {
   kuboLayout,
   openSteadily,
@@ -110,7 +109,7 @@ export class LocalBytes {
   async *#counted(chunks: Chunks): Chunks {
     for await (const chunk of chunks) {
       this.#bytes += chunk.length
-      this.#context.show?.(() => `compared ${humanSize(this.#bytes)}`)
+      this.#context.report({ step: 'compare', done: this.#bytes })
       yield chunk
     }
   }

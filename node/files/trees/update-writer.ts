@@ -14,7 +14,6 @@ import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { temporaryPrefix } from '../../base/cli/leftovers.ts'
-import { humanSize } from '../../base/cli/text.ts'
 import { FINE_STEP_MS, settledStamp, stampOf } from '../../base/storage/stamps.ts'
 import {
   encodeName,
@@ -125,12 +124,12 @@ export class UpdateWriter {
   }
 
   async #fetch(stored: string, batch: readonly Wanted[], total: number): Promise<void> {
-    const { client, show } = this.#context
+    const { client, report } = this.#context
     const archive = client.bytes(getFiles, { path: stored, files: batch.map(([below]) => below) })
     const counted = async function* (writer: UpdateWriter): AsyncGenerator<Uint8Array> {
       for await (const chunk of archive) {
         writer.#bytes += chunk.length
-        show?.(() => `received ${humanSize(Math.min(writer.#bytes, total))} of ${humanSize(total)}`)
+        report({ step: 'receive', done: Math.min(writer.#bytes, total), total })
         yield chunk
       }
     }

@@ -18,6 +18,8 @@ export interface UpdateOptions {
   target: string
   /** A version whose files count as written by `get`. It serves where this user has no record of the directory. */
   from?: string | undefined
+  /** Hears that there is no such record. */
+  onUnrecorded?(): void
 }
 
 export interface Update {
@@ -33,9 +35,11 @@ export interface Update {
   localOnly: string[]
 }
 
-export async function updateTree(context: TreeContext, { stored, target, from }: UpdateOptions): Promise<Update> {
+export async function updateTree(context: TreeContext, options: UpdateOptions): Promise<Update> {
+  const { stored, target, from } = options
   const file = new RecordFile(context.keeper, 'written', target)
   const record: TreeRecord = file.load() ?? { entries: new Map(), others: [] }
+  if (record.entries.size + record.others.length === 0) options.onUnrecorded?.()
   const version = await fetchListing(context, stored, record.entries)
   if (from !== undefined) for (const other of await fetchListing(context, from)) record.others.push(other)
   const path = await prepare(target, version.get('')!)
@@ -130,12 +134,12 @@ class Updater {
 
   /** Decides for each local entry whether it is current, outdated or the user's. */
   async #sortLocal(): Promise<Map<string, Found>> {
-    const [tree, version, omitted, { signal, show }] = [this.#tree, this.#version, new Omissions(), this.#context]
+    const [tree, version, omitted, { signal, report }] = [this.#tree, this.#version, new Omissions(), this.#context]
     if (lstatSync(tree.root, { throwIfNoEntry: false }) === undefined) return new Map()
     const isDirectory = ({ type }: Known): boolean => type === 'directory'
     const descends = (below: string): boolean =>
       version.get(below)?.type === 'directory' || this.#knownAt(below).some(isDirectory)
-    const onProgress = (count: number): void => show?.(() => `looked at ${count} entries`)
+    const onProgress = (done: number): void => report({ step: 'scan', done })
     const local = await scanTree(tree, { hidden: true, dereference: false, descends, onProgress, signal }, omitted)
     for (const [below, found] of local) {
       const [entry, last] = [version.get(below), this.#record.entries.get(below)]

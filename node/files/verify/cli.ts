@@ -5,21 +5,22 @@ import { createStatusLine, percent } from '../../base/cli/progress.ts'
 import { counted, humanSize, printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { showVerify } from '../content/index.ts'
-import { contentMeant, verifyPin } from '../pins/index.ts'
+import { atFlag, contentMeant, verifyPin } from '../pins/index.ts'
 import { verifyCopies, type CopyCheck } from './routes.ts'
 
 export const register: Register = (pin, io) => {
-  const command = pin
-    .command('verify <cid>')
-    .description('check the hash of every block of a pin; exit code 5 if one is damaged or missing')
+  const command = atFlag(pin.command('verify <cid>'))
+    .description(
+      'check the hash of every block of a pin, or of one version of a name; exit code 5 if one is damaged or missing',
+    )
     .option('--repair', 'fetch damaged or missing blocks from other nodes')
     .option(
       '--all',
       'have every holder, also at other operators, check and repair its copy; without it, only this node',
     )
-    .action(async (text: string, { repair, all }: { repair?: true; all?: true }) => {
+    .action(async (text: string, { repair, all, at }: { repair?: true; all?: true; at?: string }) => {
       const client = createClient(io)
-      const path = await contentMeant(client, text)
+      const path = await contentMeant(client, text, at)
       await (all
         ? showChecks(io, client.rows(verifyCopies, { path }))
         : showVerify(io, client.rows(verifyPin, { path, repair })))

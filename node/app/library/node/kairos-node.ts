@@ -6,9 +6,7 @@ import type { Client } from '../../../base/cli/client.ts'
 import type { NodeContext, Operations } from '../../../base/host/node-context.ts'
 import { BYTES_TYPE } from '../../../base/http/route.ts'
 import { listDirectory, readContent } from '../../../files/content/routes.ts'
-import type { UsageEntry, UsageTotal } from '../../../files/du/routes.ts'
-import { usageRows } from '../../../files/du/usage.ts'
-import { verifyCopies, type CopyCheck } from '../../../files/verify/routes.ts'
+import type { CopyCheck } from '../../../files/verify/routes.ts'
 import { keepVersions, listNames, removeName, revertName } from '../../../files/names/routes.ts'
 import { contentMeant, showNameHistory } from '../../../files/pins/index.ts'
 import { addContent, addPin, getPin, removePin } from '../../../files/pins/routes.ts'
@@ -32,6 +30,8 @@ import type { CallOptions, Stream } from '../../rpc/client/types.ts'
 import type { HeliaOptions, NodeHelia } from '../helia/helia.ts'
 import { copyOf, createLocalClient, loadMethods, type Local } from './calls.ts'
 import { checkEventTypes, type EventType, type KairosEvent } from './events.ts'
+import { withProgress } from './progress.ts'
+import { checkCopies, usageOf } from './stored.ts'
 import { toUnixMs } from './times.ts'
 import type * as types from './types.ts'
 import { atOf, keepOf, versionMeant } from './versions.ts'
@@ -310,7 +310,7 @@ export class KairosNode implements AsyncDisposable {
   }
 
   /** Saves a file or directory under a new path, or a directory into an empty one. */
-  get(cid: string, target: string, options: types.VersionOptions = {}): Promise<void> {
+  get(cid: string, target: string, options: types.TreeOptions = {}): Promise<void> {
     return this.#onTrees(options, (trees, context) => trees.get(context, cid, target, options))
   }
 
@@ -319,26 +319,20 @@ export class KairosNode implements AsyncDisposable {
     return this.#onTrees(options, (trees, context) => trees.update(context, cid, target, options))
   }
 
-  async #onTrees<T>(options: CallOptions, work: (trees: Trees, context: TreeContext) => Promise<T>): Promise<T> {
+  async #onTrees<T>(options: types.TreeOptions, work: (trees: Trees, context: TreeContext) => Promise<T>): Promise<T> {
     const trees = await import('./trees.ts')
-    return work(trees, trees.contextOf(this.#client(options), this.#node.local.paths.root, this.#untilStop(options)))
+    const [client, { root }, signal] = [this.#client(options), this.#node.local.paths, this.#untilStop(options)]
+    return withProgress(options, (report) => work(trees, trees.contextOf(client, root, signal, report)))
   }
 
   /** Says what takes the room on this node and what dropping it would free, as `kairos du` does. */
-  async du(
-    name?: string,
-    { signal, limit }: { limit?: number } & CallOptions = {},
-  ): Promise<Omit<UsageTotal, 'type'> & { entries: UsageEntry[] }> {
-    const rows = await arrayOf(usageRows(this.#client({ signal }), name, limit))
-    const { type: _, ...total } = rows.at(-1) as UsageTotal
-    return { ...total, entries: rows.filter((row) => row.type === 'entry') }
+  du(name?: string, options: types.UsageOptions = {}): Promise<types.Usage> {
+    return usageOf(this.#client(options), name, options)
   }
 
   /** Has every holder of a pin, also at other operators, hash its copy and repair it. @returns one result for each copy */
-  async verifyCopies(cid: string, options?: CallOptions): Promise<CopyCheck[]> {
-    const client = this.#client(options)
-    const rows = await arrayOf(client.rows(verifyCopies, { path: await contentMeant(client, cid) }))
-    return rows.filter(({ state }) => state !== 'checking')
+  verifyCopies(cid: string, options: types.TreeOptions = {}): Promise<CopyCheck[]> {
+    return checkCopies(this.#client(options), cid, options)
   }
 
   /** Asks the nodes about a topic of `kairos query`, such as `status`, `host` or `pins`. */

@@ -1,7 +1,8 @@
 import type { z } from 'zod'
 import type { listNames, revertName } from '../../../files/names/routes.ts'
 import type { DocumentOf, GivenParams } from '../../../base/http/route.ts'
-import type { Changes, Rules } from '../../../files/trees/index.ts'
+import type { UsageEntry, UsageTotal } from '../../../files/du/routes.ts'
+import type { Changes, Rules, TreeProgress } from '../../../files/trees/index.ts'
 import type { addContent, addPin } from '../../../files/pins/routes.ts'
 import type { inviteMember } from '../../../mesh/membership/routes.ts'
 import type { queryMesh, QueryRow } from '../../../ops/query/routes.ts'
@@ -94,7 +95,29 @@ export interface LocalPath {
   path: string
 }
 
-export interface AddPathOptions extends AddFileOptions, Rules {
+/** How far one step of long work has come. */
+export interface Progress extends Omit<TreeProgress, 'step'> {
+  /** `list` and `scan` count entries, `diff` differences, `measure` pins and `verify` blocks. The others count bytes. */
+  step: TreeProgress['step'] | 'measure' | 'verify'
+  /** With `verify`: the node whose copy is checked. */
+  holder?: string
+}
+
+export interface ProgressOptions {
+  /** Hears about each step at most ten times a second, and once more before the call returns. */
+  onProgress?: ((progress: Progress) => void) | undefined
+}
+
+export interface TreeOptions extends VersionOptions, ProgressOptions {}
+
+export interface UsageOptions extends TreeOptions {
+  /** Lists only this many entries, and adds up the others. */
+  limit?: number | undefined
+}
+
+export type Usage = Omit<UsageTotal, 'type'> & { entries: UsageEntry[] }
+
+export interface AddPathOptions extends AddFileOptions, Rules, ProgressOptions {
   /** Reads every file, also those that look unchanged since the last add. */
   reread?: boolean | undefined
   /** Goes on without the files that cannot be read. */
@@ -103,9 +126,9 @@ export interface AddPathOptions extends AddFileOptions, Rules {
   onSummary?: ((summary: { changes: Changes | undefined; leftOut: Record<string, string[]> }) => void) | undefined
 }
 
-export type DiffOptions = Rules & VersionOptions
+export type DiffOptions = Rules & TreeOptions
 
-export interface UpdateCopyOptions extends VersionOptions {
+export interface UpdateCopyOptions extends TreeOptions {
   /** The version that the copy has, if this user's `get` has not written it. */
   from?: string | undefined
 }

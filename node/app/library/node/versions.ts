@@ -1,6 +1,6 @@
 // Turns the library's options for versions into the parameters of the routes.
 import type { Client } from '../../../base/cli/client.ts'
-import { contentMeant, resolveName } from '../../../files/pins/index.ts'
+import { contentMeant } from '../../../files/pins/index.ts'
 import { toUnixMs } from './times.ts'
 import type { KeepRule, VersionOptions } from './types.ts'
 
@@ -13,7 +13,6 @@ export function atOf(at: At): string | undefined {
 
 export const keepOf = (rule: KeepRule | undefined): string | undefined => rule?.toString()
 
-export async function versionMeant(client: Client, text: string, at?: At): Promise<string> {
-  if (at === undefined) return contentMeant(client, text)
-  return (await client.ask(resolveName, { path: text, at: atOf(at) })).path
+export function versionMeant(client: Client, text: string, at?: At): Promise<string> {
+  return contentMeant(client, text, atOf(at))
 }

@@ -78,7 +78,10 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
   const [path = '-', ...others] = paths
   const ownName = flags.with && path !== '-' && others.length === 0 ? basename(resolve(path)).toLowerCase() : undefined
   const job: Job = { ...flags, pinName: flags.name ?? ownName, versions: [] }
-  const { rows, progress, summarize } = readSources(io, paths, flags, paramsOf(paths, job))
+  // As a path, a name with a slash would put directories around the content, and the name would stand for those.
+  const { name, ...unnamed } = flags
+  const source = name?.includes('/') && !flags.wrapWithDirectory ? unnamed : flags
+  const { rows, progress, summarize } = readSources(io, paths, source, paramsOf(paths, job))
   await showWaiting(io, showRows(io, rows, progress, job), {
     asRow: (status) => ({ status }),
     isSilent: flags.quieter !== undefined,
@@ -94,6 +97,11 @@ function tellOfSharing(io: Io, { shared, hosts = [], pinName, ...flags }: Job): 
   for (const { host, state } of hosts)
     if (state === 'refused' || state === 'full')
       warn(io, `${host} has no copy of this version. It gets one when its operator runs \`${allow}\`.`)
+  if (hosts.some(({ state }) => state === 'full') && flags.versions.some(([, { number = 1 }]) => number > 1))
+    warn(
+      io,
+      `Earlier versions take space there until their retention ends. \`kairos du ${shared?.cell}\` shows them to that operator.`,
+    )
   const readers = [...new Set([flags.share ?? [], flags.with ?? []].flat())].filter((word) => word !== 'none')
   if (readers.length === 0) return
   if (shared?.isReadable === false)

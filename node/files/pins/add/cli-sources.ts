@@ -18,7 +18,7 @@ import type { Io } from '../../../base/cli/io.ts'
 import { BYTES_TYPE, CAR_TYPE, PATH_TYPE, TAR_TYPE, type GivenParams } from '../../../base/http/route.ts'
 import { createProgress, createStatusLine, type Progress } from '../../../base/cli/progress.ts'
 import { humanSize, printable } from '../../../base/cli/text.ts'
-import { keeperOf, readRules, ruleFlags, TreeAdd, type Rules } from '../../trees/index.ts'
+import { keeperOf, progressText, readRules, ruleFlags, TreeAdd, type Rules } from '../../trees/index.ts'
 import type { AddPinRow } from '../schemas.ts'
 import { addContent } from './add-route.ts'
 import { printRows, TreeSummary, warn } from './tree-summary.ts'
@@ -227,7 +227,7 @@ async function* addTrees<Other extends object>(
     reread: flags.reread,
     // A person wants to see the change, and a program may want the CID of every file.
     onUnchanged: quieter || (io.stdout.isTTY && !io.flags.json) ? undefined : (rows) => printRows(io, rows),
-    onProgress: (count) => line.show(() => `looked at ${count} entries`),
+    onProgress: (done) => line.show(() => progressText({ step: 'scan', done })),
     note: (text) => io.note(printable(text)),
     warn: (text) => warn(io, text),
   })

@@ -4,6 +4,7 @@ import { command, suggest } from '../../../../protocols/shared/advice.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
 import { counted, printable, someOf } from '../../../base/cli/text.ts'
 import { parseKeep } from '../keep.ts'
+import { nameWord } from '../plain-name.ts'
 import type { PinRemovalDocument, VersionOutcome } from '../schemas.ts'
 
 /** More names than this are counted, and not listed. */
@@ -25,7 +26,7 @@ export function tellOfVersions(io: Io, all: readonly [cid: string, outcome: Vers
   for (const { name, number, dropped } of later) {
     const earlier =
       dropped === undefined
-        ? suggest`${command('name history', [name])} lists the earlier versions`
+        ? suggest`${command('name history', [nameWord(name)])} lists the earlier versions`
         : `it has dropped ${counted(dropped, 'old version')}`
     advise(io, suggest`${printable(name)} is now at version ${number!}; ${earlier}`.text)
   }

@@ -38,7 +38,7 @@ import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, 
 import { showWaiting } from './cli-waiting.ts'
 import { contentPath, isNamed } from '../../../../protocols/shared/content-path.ts'
 import { followName, unfollowName } from '../follow-routes.ts'
-import { contentMeant } from '../meant.ts'
+import { atFlag, contentMeant, nameForAt } from '../meant.ts'
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { resolveName, showNameHistory, type Resolved } from '../name-routes.ts'
 import { droppedText } from './cli-versions.ts'
@@ -410,13 +410,13 @@ function registerStatus(pin: Command, io: Io): void {
       'only pins with a copy in one of these states, such as pinning,pin_error',
       statusesArgument,
     )
-  spelled(lookFlags(peerFlag(command, io, 'pins'), io), { statuses: '--filter' }).action(
-    async (text: string | undefined, flags: LookFlags) => {
+  spelled(lookFlags(peerFlag(atFlag(command), io, 'pins'), io), { statuses: '--filter' }).action(
+    async (text: string | undefined, { at, ...flags }: LookFlags & { at?: string }) => {
       const client = createClient(io)
       const show = (rows: PinStatusDocument[]) =>
         textOf(io, rows, () => rows.map((row) => statusText(row, Date.now(), widthOf(io))).join('\n'))
-      if (text !== undefined) {
-        const path = await contentMeant(client, text)
+      if ((text ?? at) !== undefined) {
+        const path = await contentMeant(client, nameForAt(text), at)
         const document = await client.ask(showPinStatus, { path, local: flags.local })
         return io.document(document, () => show([document]))
       }
