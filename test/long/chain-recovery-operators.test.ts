@@ -3,7 +3,8 @@ import { Operators } from '../helpers/chain/operators.ts'
 import { eventually } from '../helpers/processes.ts'
 import { recoveryOf, untilRecovered, untilState } from '../helpers/chain/recovered-mesh.ts'
 
-const CID = 'bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku'
+/** It holds its own content, so a name can stand for it although nobody has added it. */
+const CID = 'bafkqaaa'
 
 describe('a chain of three operators, one of which is killed for good', () => {
   let mesh: Operators

@@ -54,7 +54,7 @@ describe('models through restarts, versions and failures', () => {
     await json('rm', 'tuned')
     const { pins } = await cell().stage.json('a', ['pin', 'ls', '--features'])
     expect(pins.filter(({ cid }) => cids.includes(cid))).to.deep.equal([])
-    await cell().stage.did('a', ['name', 'set', 'site', cids[0]])
+    await cell().stage.did('a', ['name', 'set', 'site', 'bafkqaaa'])
     expect(await refused('add', path('tuned'), '--name', 'site')).to.match(/^4 .*not a model/)
   })
 

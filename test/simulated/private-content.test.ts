@@ -147,7 +147,10 @@ describe('content beside other operators', function () {
   it('is not shared through a name of another cell that points to it', async () => {
     const secret = await add('desk', 'contract')
     await mesh.did('friend', 'pin', 'add', secret, '--share', 'home', '--confirm-share')
-    await mesh.did('friend', 'name', 'set', 'gift', secret, '--share', 'home')
+    // `name set` refuses content that the cell lacks, but an import takes any value.
+    const versions = [{ cid: secret, by: await mesh.peerId('friend'), time: new Date().toISOString() }]
+    await mesh.stage.did('friend', ['state', 'import', '-'], { input: JSON.stringify({ type: 'name', name: 'gift', versions }) })
+    await mesh.did('friend', 'share', 'all', '--yes')
     await mesh.succeeds('desk', 'cat', '@friend/gift')
     for (const flag of ['--with', '--share'])
       expect((await mesh.kairos('desk', 'pin', 'add', '@friend/gift', flag, 'friend')).stderr).to.match(
@@ -156,6 +159,7 @@ describe('content beside other operators', function () {
     const mirrored = await mesh.kairos('desk', 'name', 'set', 'mirror', '@friend/gift', '--share', 'friend')
     expect(mirrored.stderr).to.match(/private\s+content/)
     await refused('friend', secret)
+    await mesh.did('friend', 'share', 'rm', 'all')
   })
 
   it('needs no confirmation at a host if it came from another cell, also as a part of two pins', async () => {

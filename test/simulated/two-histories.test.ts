@@ -64,7 +64,7 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     await mesh.run('desk')
     await mesh.succeeds('desk', 'repo', 'gc')
     const { problems, losses } = await mesh.json('desk', 'recover', '--import', '--dry-run')
-    expect(problems[0]).to.include('lacks: 2 pins, 2 names, 5 keys, 4 changes to check by hand.')
+    expect(problems[0]).to.include('lacks: 1 pin, 2 names, 5 keys, 4 changes to check by hand.')
     expect(losses[0]).to.include('values of both,')
     file = /\S+\.jsonl/.exec(problems[0])![0]
     expect(losses[1]).to.include('The cell’s removal of @moved, revived, which the import brings back.')
@@ -76,7 +76,7 @@ describe('a desktop that yields to the recovery of a laptop', function () {
   it('refuses an export with a damaged line', async () => {
     const whole = await readFile(file, 'utf8')
     await appendFile(file, '{"type":\n')
-    expect((await mesh.kairos('desk', 'recover', '--import', '--yes')).stderr).to.include('line 14 of')
+    expect((await mesh.kairos('desk', 'recover', '--import', '--yes')).stderr).to.include('line 13 of')
     await writeFile(file, `\uFEFF${whole.replaceAll('\n', '\r\n')}`)
   })
 

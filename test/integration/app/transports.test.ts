@@ -68,7 +68,7 @@ describe('programs that call a real node', () => {
     const { token } = await mesh.tokens.create({ subject: 'viewer', allow: ['pin.read', 'journal.read'] })
     const client = createClient({ url: `${await fileOf('api')}/api/v1/graphql/ws`, connectionParams: { token } })
     const first = async (query) => (await client.iterate({ query }).next()).value
-    const { data, errors } = await first('{ pins { pins { cid } } names { __typename } }')
+    const { data, errors } = await first('{ pins { pins { cid } } status { __typename } }')
     expect([data.pins.pins, errors[0].extensions.code]).to.deep.equal([[{ cid }], 'E_FORBIDDEN'])
     expect((await first('subscription { journal { index } }')).data.journal.index).to.be.a('number')
     await client.dispose()

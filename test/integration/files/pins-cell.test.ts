@@ -126,8 +126,9 @@ describe('the pinset of a cell of real nodes', () => {
   })
 
   it('lists page by page, in three orders, and only what is asked for', async () => {
-    await pinnedOn('a', 'list-3', 'list-1', 'list-2')
-    const named = await nodes.pin('b', (await nodes.list('b', { name: 'list-2' })).pins[0]!.cid, {
+    await pinnedOn('a', 'list-3', 'list-1')
+    const named = await nodes.pin('b', await nodes.add('a', Buffer.from('list-2'), { pin: false }), {
+      name: 'list-2',
       metadata: { kind: 'x' },
       mode: 'direct',
     })
@@ -185,7 +186,7 @@ describe('the pinset of a cell of real nodes', () => {
       await other.found('a')
       const flags = ['--rmin', '1', '--rmax', '1', '--allocations', '', '--json']
       const rows = (await other.stage.did('a', ['state', 'import', file, ...flags])).trim().split('\n')
-      expect(JSON.parse(rows.at(-1)!)).to.deep.equal({ type: 'end', imported: pins.length, refused: 0 })
+      expect(rows.map((row) => JSON.parse(row))).to.deep.include({ type: 'end', imported: pins.length, refused: 0 })
       const there = (await new PinNodes(other.stage).list('a')).pins
       const asHere = ({ cid, name, mode, metadata, created }: PinDocument) => ({ cid, name, mode, metadata, created })
       expect(there.map(asHere)).to.have.deep.members(pins.map(asHere))

@@ -88,7 +88,7 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
   })
 
   it('agree on a name', async () => {
-    const cid = 'bafkreifzjut3te7nhyekklss27nh3k72ysco7y32koao5eei66wof36n5e'
+    const cid = (await stage.did('old', ['add', '-Q', '-'], { ...binOf('old'), input: 'a site' })).trim()
     await did('new', 'name', 'set', 'site', cid)
     expect(await did('old', 'name', 'get', 'site')).to.include(cid)
   })

@@ -78,7 +78,7 @@ export function* listDifferences(yielded: Tree, kept: Tree, origin: Origin): Row
     index: Math.max(sharedIndex, recorded?.index ?? 0),
   }
   yield* despiteDamage('pins', comparePins(yielded, kept, common))
-  yield* despiteDamage('names', compareNames(yielded, kept, common))
+  yield* despiteDamage('names', withTheirPins(compareNames(yielded, kept, common), yielded, kept, common))
   yield* despiteDamage('keys', compareKeys(new KeyView(yielded), new KeyView(kept)))
   yield* despiteDamage('settings', compareSettings(yielded, kept, common))
   yield* despiteDamage('removals', listRemovals(yielded, kept, common))
@@ -107,6 +107,19 @@ function* compareRevocations(yielded: Tree, kept: Tree, origin: Origin): Rows {
 function* comparePins(yielded: Tree, kept: Tree, common: CommonState): Rows {
   for (const pin of pins(yielded))
     yield versionOfPin(yielded, pin.cid)! > common.index ? comparePin(pin, yielded, kept, common) : undefined
+}
+
+/** A name may get content that was pinned before the histories parted, and that the kept one has unpinned since. */
+function* withTheirPins(names: Rows, yielded: Tree, kept: Tree, common: CommonState): Rows {
+  const seen = new Set<string>()
+  for (const row of names) {
+    const pin = row?.type === 'name' && !seen.has(row.cid) ? pinOf(yielded, row.cid) : undefined
+    if (pin !== undefined && pinOf(kept, pin.cid) === undefined && versionOfPin(yielded, pin.cid)! <= common.index) {
+      seen.add(pin.cid)
+      yield comparePin(pin, yielded, kept, common)
+    }
+    yield row
+  }
 }
 
 function* compareNames(yielded: Tree, kept: Tree, common: CommonState): Rows {
