@@ -149,7 +149,9 @@ describe('content beside other operators', function () {
     await mesh.did('friend', 'pin', 'add', secret, '--share', 'home', '--confirm-share')
     // `name set` refuses content that the cell lacks, but an import takes any value.
     const versions = [{ cid: secret, by: await mesh.peerId('friend'), time: new Date().toISOString() }]
-    await mesh.stage.did('friend', ['state', 'import', '-'], { input: JSON.stringify({ type: 'name', name: 'gift', versions }) })
+    await mesh.stage.did('friend', ['state', 'import', '-'], {
+      input: JSON.stringify({ type: 'name', name: 'gift', versions }),
+    })
     await mesh.did('friend', 'share', 'all', '--yes')
     await mesh.succeeds('desk', 'cat', '@friend/gift')
     for (const flag of ['--with', '--share'])
