@@ -3,6 +3,8 @@ import type { Route } from '../../../node/base/http/route.ts'
 
 /** Valid parameters, by `METHOD path`, for the routes whose schema is too particular for `sampleOf` to satisfy. */
 const SAMPLES: Record<string, object> = {
+  'POST /api/v1/names/keep': { name: 'site', keep: '5' },
+  'GET /api/v1/names/resolve': { path: '@site' },
   'POST /api/v1/time/stamp': { sha256: 'a'.repeat(64) },
   'GET /api/v1/query': { what: 'status' },
   'GET /api/v1/recovery/request': { words: 'one-two-three-four-five' },

@@ -418,6 +418,8 @@ export const WITHOUT_DATA = [
   'monitoring',
   'rpc',
   'read',
+  'du',
+  'verify',
   'network',
   'webrtc',
   'query',

@@ -9,6 +9,8 @@ import { ROUTES } from '../../helpers/api/routes.ts'
 
 const GUARDED = ROUTES.filter(({ policy }) => policy !== 'none')
 const ACTIONS = [...new Set(GUARDED.flatMap(({ action }) => action ?? []))]
+/** The actions of which any one lets a token call the route. */
+const keyOf = ({ action = ACTIONS[0], orActions = [] }: Route): string => [action, ...orActions].join()
 const WHOLE_ROUTES = 10
 const [DENIED, FORBIDDEN] = ['E_UNAUTHORIZED', 'E_FORBIDDEN']
 
@@ -22,7 +24,7 @@ describe('every route, over every transport, with every kind of token', () => {
   let cell: RealCell
   let place: Place
   const deferred: (() => unknown)[] = []
-  /** Tokens by the action that they were made for. */
+  /** Tokens by the actions that they were made for. */
   const kinds = new Map<string, Record<string, string>>()
 
   before(async () => {
@@ -40,9 +42,10 @@ describe('every route, over every transport, with every kind of token', () => {
       expect(response.status).to.equal(200)
       return (await response.json()).token
     }
-    for (const action of ACTIONS) {
+    for (const key of new Set(GUARDED.map(keyOf))) {
+      const [action, ...alternatives] = key.split(',')
       // A token that may run jobs may read its own, which jobs.test.ts checks.
-      const implying = action === 'job.read' ? [action, 'job.run'] : [action]
+      const implying = action === 'job.read' ? [action, 'job.run'] : [action, ...alternatives]
       // A token holds at most 32 rights, so those that the action's routes also need come first.
       const others = [...new Set([...alsoNeededWith(action), ...ACTIONS])]
         .filter((other) => !implying.includes(other))
@@ -55,7 +58,7 @@ describe('every route, over every transport, with every kind of token', () => {
       const expired = narrowToken(valid, { expires: 1000 })
       const narrowed = narrowToken(valid, { only: others.map((other) => ({ action: other, prefix: '' })) })
       const elsewhere = narrowToken(valid, { only: [{ action, prefix: '~elsewhere/' }] })
-      kinds.set(action, { valid, wrong, revoked, expired, narrowed, elsewhere })
+      kinds.set(key, { valid, wrong, revoked, expired, narrowed, elsewhere })
     }
     await post('revoke', { name: 'revoked' })
   })
@@ -65,7 +68,7 @@ describe('every route, over every transport, with every kind of token', () => {
   /** Rows of the kind of token, the token and the outcome. `allowed` is any outcome but a refusal of the token. */
   function rowsOf(route: Route, params: object): [kind: string, token: string | undefined, outcome: string][] {
     const { action, isOpenToTokens, resources, method, live } = route
-    const tokens = kinds.get(action ?? ACTIONS[0]!)!
+    const tokens = kinds.get(keyOf(route))!
     const outcomes: Record<string, string> = { none: DENIED, expired: DENIED, revoked: DENIED }
     if (!isOpenToTokens) Object.assign(outcomes, { wrong: FORBIDDEN, narrowed: FORBIDDEN })
     const own = resources?.(route.params.parse(params)).filter((need) => typeof need === 'string' || 'prefix' in need)
