@@ -62,8 +62,10 @@ describe('a cell that has lost its majority', () => {
       exported.stdout
         .trim()
         .split('\n')
-        .filter((line) => line.includes(cid)),
-    ).to.have.lengthOf(2)
+        .filter((line) => line.includes(cid))
+        .map((line) => JSON.parse(line))
+        .map(({ type = 'pin', name }) => `${type} ${name}`),
+    ).to.have.members(['pin archive', 'name archive', 'name site'])
     expect(exported.stderr).to.include('stale: ')
     expect(await cell.get('b', 'pins?stale=true')).to.include({ stale: true })
     expect(await did('lamp', 'pin', 'ls', '--stale', '-q')).to.include(cid)
