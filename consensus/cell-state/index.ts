@@ -138,10 +138,13 @@ export {
 } from './tree.ts'
 export {
   holdBack,
+  isCellUnconfirmed,
   isNodeUnconfirmed,
+  isOutsiderUnconfirmed,
   isUnconfirmed,
   keyOfOpening,
   listNodeOpenings,
+  OTHER_CELLS,
   unconfirmed,
   type Opening,
 } from './unconfirmed.ts'

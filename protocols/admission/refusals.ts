@@ -39,8 +39,8 @@ export const REFUSALS = {
   ),
   E_MEMBER_LEFT: refusal('the node has left its cell', NEW_TICKET, THEIR_TICKET),
   E_MEMBER_UNCONFIRMED: refusal(
-    'the cell was restored from a backup, and its owner has not confirmed the node since',
-    'run `kairos share confirm` on the restored node',
+    'the cell was restored or recovered, and its owner has not confirmed the node since',
+    'run `kairos share confirm` on the restored or recovered node',
     'if the node still belongs here, run `kairos share confirm`; otherwise remove it with `kairos member rm`',
   ),
   E_CERT_EXPIRED: refusal('a certificate in the chain has expired', NEW_TICKET, THEIR_TICKET),

@@ -49,6 +49,7 @@ async function measured(what: string, flags: string[], fill: (cell: RealCell) =>
     while (!done.signal.aborted) await cell.setLabel('a', 'a', 'n', String(writes++))
     clearInterval(sampler)
     const backupSeconds = await ended
+    await cell.end('a')
     const restoreSeconds = await seconds(() => cell.stage.did('b', ['restore', file], { bin: BIN }))
     return [
       { name: `backup of ${what}: extra memory of the node`, value: highest - before, unit: 'MB', target: '≤ 100' },

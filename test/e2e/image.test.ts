@@ -41,7 +41,7 @@ describe('the image', () => {
     after(() => docker(['rm', '-f', '-v', id]))
 
     it('reads pipes without a temporary directory', () => {
-      expect(sh('kairos backup -o - | kairos --path /data/copy restore -')).to.match(/^peer: /m)
+      expect(sh('kairos backup -o - | kairos --path /data/copy restore - --try')).to.match(/^peer: /m)
       expect(sh('echo piped | kairos add /dev/stdin /proc/version')).to.match(/added \w+ +version/)
       expect(sh('ls -A /data')).not.to.include('.kairos-')
     })

@@ -84,6 +84,7 @@ describe('a cell beside another operator, for long', function () {
     )
     await mesh.end('two')
     expect((await mesh.stage.refusal('two')).stderr).to.include('the chain reports generation 1')
+    await did('three', 'share', 'confirm')
     await did('two', 'cell', 'rejoin', '--yes')
     await mesh.run('two')
     await named(2)

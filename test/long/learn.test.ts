@@ -58,6 +58,7 @@ describe('learning and tallies through failures, with jobs and light nodes', () 
     await mesh().end('beta')
     await did('beta', 'restore', mesh().stage.path('beta.backup'), '--yes')
     await mesh().run('beta', SILENT)
+    await did('beta', 'share', 'confirm')
     const preview = ['learn', 'join', plan, '--data', 'mine', '--dry-run']
     expect(await refused('beta', ...preview)).to.include('E_BUDGET_FROZEN')
     await did('beta', 'data', 'add', 'mine', mesh().stage.path('beta.csv'), '--budget', '9')

@@ -40,6 +40,7 @@ describe('the chain of one operator, through three accidents in a row', function
     await Promise.all([mesh.end('two'), mesh.end('three')])
     await did('three', 'cell', 'recover', '--yes')
     await mesh.run('three')
+    await did('three', 'share', 'confirm')
     await untilRecovered(mesh, 2, ['three', 'lamp'])
   })
 

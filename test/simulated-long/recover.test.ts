@@ -57,6 +57,7 @@ describe('kairos recover in a household that shares its mesh with a friend', fun
   })
 
   it('brings the tablet into the new generation', async () => {
+    await mesh.did('laptop', 'share', 'confirm')
     await mesh.did('tablet', 'recover', '--yes')
     await mesh.run('tablet')
     await mesh.succeeds('tablet', 'kv', 'set', 'back', '1')

@@ -50,6 +50,7 @@ describe('a damaged log in a cell of two', function () {
     for (const [name, words] of Object.entries({ desk: KEEP, nas: ['recover'] })) {
       expect(await mesh.json(name, ...words, '--yes')).to.include({ isStopped: true })
       await mesh.run(name)
+      if (name === 'desk') await mesh.succeeds(name, 'share', 'confirm')
     }
     await mesh.signers('nas', ['desk', 'nas'])
     await eventually('both vote', async () => (await mesh.json('nas', 'cell', 'status')).voters.length === 2)

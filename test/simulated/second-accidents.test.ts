@@ -31,6 +31,7 @@ describe('a household with a second accident', function () {
     await mesh.did('laptop', 'cell', 'recover', '--yes')
     await mesh.did('desk', 'cell', 'rejoin', '--yes')
     for (const name of ['laptop', 'desk']) await mesh.run(name)
+    await mesh.succeeds('laptop', 'share', 'confirm')
     await eventually('the desktop has its export', async () =>
       (await mesh.kairos('desk', 'doctor', '--all')).stdout.includes('.jsonl'),
     )
@@ -48,6 +49,7 @@ describe('a household with a second accident', function () {
     await mesh.did('desk', 'cell', 'recover', '--yes')
     await mesh.run('desk')
     await mesh.succeeds('desk', 'kv', 'set', 'before', '1')
+    await mesh.did('desk', 'share', 'confirm')
     const interrupt = new AbortController()
     let hasEnded = false
     const recovery = kairosHere(['--path', mesh.stage.path('nas'), 'recover', '--yes'], {}, interrupt.signal)
@@ -72,6 +74,7 @@ describe('a household with a second accident', function () {
     await mesh.did('desk', 'cell', 'recover', '--yes')
     await mesh.run('desk')
     await mesh.succeeds('desk', 'kv', 'set', 'before', '1')
+    await mesh.did('desk', 'share', 'confirm')
     const child = startKairos(['--path', mesh.stage.path('nas'), 'recover', '--yes'])
     const end = ended(child)
     const findMachine = (name) => [...processes.values()].find(({ machine }) => machine.name === name)!.machine

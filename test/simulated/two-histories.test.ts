@@ -60,6 +60,8 @@ describe('a desktop that yields to the recovery of a laptop', function () {
     )
     expect((await mesh.kairos('desk', 'kv', 'set', 'no', '1')).stderr).to.include('E_CELL_SPLIT')
     expect(await mesh.did('desk', 'kv', 'get', 'work')).to.include('desk')
+    expect((await mesh.kairos('desk', 'recover', '--keep', 'laptop', '--yes')).stdout).to.match(/share\s+confirm/)
+    await mesh.confirm('desk', 'laptop')
     await mesh.did('desk', 'recover', '--keep', 'laptop', '--yes')
     await mesh.run('desk')
     await mesh.succeeds('desk', 'repo', 'gc')

@@ -56,6 +56,8 @@ export async function startCell(runtime: Runtime, services: Stored & Connected):
     })
     pinsetIndex.follow(cell.state)
     disconnectFormerMembers(cell, services)
+    const release = (): void => releaseHeldNodes(services)
+    cell.state.subscribe(release, release)
     return cell
   })
   return { cell: late.cell, pinsetIndex }
@@ -67,6 +69,10 @@ function disconnectFormerMembers({ roster }: NodeCell, { membership, hangUp }: S
   roster.events.on('left', (peerId) => {
     setTimeout(() => roster.entry(peerId)?.status === 'left' && hangUp(peerId), FAREWELL_MS).unref()
   })
+}
+
+function releaseHeldNodes({ membership, hangUp }: Stored & Connected): void {
+  for (const peerId of membership.verifier.held.release()) hangUp(peerId)
 }
 
 /** Starts the chain of epochs between cells, and connects it to this node's cell. */
@@ -96,7 +102,11 @@ export async function startChain(runtime: Runtime, services: Stored & Connected 
   })
   runtime.late.chain = chain
   cell?.recorded(chain.state)
-  chain.onFinal((_final, state) => cell?.recorded(state))
+  chain.onFinal((_final, state) => {
+    cell?.recorded(state)
+    // A held guest may have become an operator.
+    releaseHeldNodes(services)
+  })
   network.events.on('status', ({ peerId, status }) => {
     chain.heard(status.heads['mesh'])
     cell?.heard(peerId, status.time)

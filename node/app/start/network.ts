@@ -47,6 +47,7 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
       heads: () => ({
         ...headsOf(runtime),
         ...(late.cell && membership.names.heads(membership.self.cell)),
+        ...membership.verifier.held.heads(),
         ...(stored.clock.isUnconfirmed && { clock: stored.clock.jumpMs > 0 ? 'ahead' : 'behind' }),
       }),
       // Until the block store is open, no provider record is dropped.

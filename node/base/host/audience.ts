@@ -21,7 +21,7 @@ export interface Shared {
   end?: Command | null
 }
 
-/** Lists what a feature's agreed state opens to others, whether confirmed or not. A restore holds all of it back. */
+/** Lists what a feature's agreed state opens to others, whether confirmed or not. Every new generation holds all of it back. */
 export type ListOpenings = (tree: Tree, origin: Origin) => Iterable<Shared & Opening>
 
 export function includesCell(audience: Audience, cell: string): boolean {

@@ -74,7 +74,7 @@ export interface Feature<Provided = unknown> {
    * request for such a path loads `routes`, whose schemas are slow to build, and calls `serveRoutes`.
    */
   routePaths?: readonly string[]
-  /** The commands that a cell can agree on (docs/internals/agreed-commands.md), the maps that need the cell's secret, and what a restore holds back. */
+  /** The commands that a cell can agree on (docs/internals/agreed-commands.md), the maps that need the cell's secret, and what a new generation holds back. */
   commands?: Load<{
     COMMANDS: readonly AnyDefinition[]
     SEALED_MAPS?: readonly SealedMap[]

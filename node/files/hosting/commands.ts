@@ -10,6 +10,7 @@ import {
   preparePinChanges,
   type Draft,
   type FeatureMap,
+  type Opening,
   type Result,
 } from '../../../consensus/cell-state/index.ts'
 import type { ListOpenings } from '../../base/host/audience.ts'
@@ -116,8 +117,15 @@ export const offerSet = defineCommand({
 
 export const COMMANDS = [tenantSet, copySet, offerSet]
 
+/** The space of a tenant, or that which is offered to `mesh`. */
+export const openingOfSpace = (cell: string): Opening => ({ kind: 'hosting', name: cell })
+
 /** The copies of the cell's memory are left out: they are encrypted, and follow the settings of the memory. */
 export const listOpenings: ListOpenings = function* (tree) {
+  const offered = offers.entries(tree).flatMap(([cell, spaceBytes]) => (spaceBytes > 0 ? [cell] : []))
+  const hosted = tenants.entries(tree).flatMap(([cell, { endsAt }]) => (endsAt === null ? [cell] : []))
+  for (const cell of new Set([...offered, ...hosted]))
+    yield { ...openingOfSpace(cell), audience: [cell], end: command('host rm', [cell]) }
   for (const { subject, host } of wantedCopies(tree)) {
     const [pin, folder] = [pinOf(tree, subject), isFolder(subject) && subject.slice('folder:'.length).slice(0, 12)]
     if (isMemoryPin(pin)) continue

@@ -20,6 +20,7 @@ const STATES: Readonly<Record<string, Report['state']>> = {
   E_HOST_DENIED: 'refused',
   E_HOST_FULL: 'full',
   E_HOST_STALE: 'refused',
+  E_MEMBER_UNCONFIRMED: 'refused',
 }
 
 /** What a host has confirmed to this node. It is how a loss is told from a copy that has not arrived yet. */
@@ -110,7 +111,7 @@ export class CopyReconciler {
       if (isHeldBack(this.#state.tree, subject, host))
         return isAhead(holding, wanted)
           ? ['refused', `${host} ${STALE_HEAD}: it has a newer head`]
-          : ['fetching', 'the cell was restored from a backup, and this copy waits for `kairos share confirm`']
+          : ['fetching', 'the cell was restored or recovered, and this copy waits for `kairos share confirm`']
       try {
         holding = await askHost(this.#node, host, holdRoots, { subject, roots, head, ...(label && { label }) }, signal)
         this.#compare(visit, holding)

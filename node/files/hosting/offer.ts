@@ -2,7 +2,8 @@ import { requestOf } from '../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { offers, offerSet } from './commands.ts'
+import { confirmOpenings } from '../../mesh/shares/index.ts'
+import { offers, offerSet, openingOfSpace } from './commands.ts'
 import { EVERY_OPERATOR } from './schemas.ts'
 
 /** The space that a cell offers to each operator that is no tenant yet. */
@@ -25,6 +26,7 @@ export class Offer {
 
   async set(cell: string, spaceBytes: number): Promise<void> {
     await this.#state.submit(requestOf(offerSet, { cell, spaceBytes }))
+    if (cell === EVERY_OPERATOR) await confirmOpenings(this.#state, [openingOfSpace(cell)])
   }
 
   /** Makes the offer as soon as the cell can agree, unless the owner decides first. @returns the space that applies */

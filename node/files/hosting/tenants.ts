@@ -1,22 +1,22 @@
 import { CID } from 'multiformats/cid'
-import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { isUnconfirmed, pinOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import { humanSize } from '../../base/cli/text.ts'
 import { PRIVATE } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { setShare } from '../../mesh/shares/index.ts'
+import { confirmCells, confirmOpenings, setShare } from '../../mesh/shares/index.ts'
 import type { GetBlock } from '../content/index.ts'
 import { isoOf } from '../pins/index.ts'
 import { sharedContent } from '../shared-content/index.ts'
-import { tenants, holds, type Tenant } from './commands.ts'
+import { tenants, holds, openingOfSpace, type Tenant } from './commands.ts'
 import { editTenant, holdsOf, newMark, type TenantEdit } from './tenant-edit.ts'
 import { Ledger, type Addition } from './ledger.ts'
 import { searchRoots } from './lost-roots.ts'
 import { Offer } from './offer.ts'
 import type { Label } from './peer-routes.ts'
-import type { TenantDocument } from './schemas.ts'
+import { EVERY_OPERATOR, type TenantDocument } from './schemas.ts'
 
 const DEADLINES = 'host'
 export const RETAIN_MS = 30 * 86_400_000
@@ -81,6 +81,14 @@ export class Tenants {
     await this.offer.settle()
     const { tree } = this.#state
     const offered = this.offer.bytesFor(cell) ?? 0
+    if (isUnconfirmed(tree, openingOfSpace(tenants.get(tree, cell) === undefined ? EVERY_OPERATOR : cell)))
+      throw new CodedError(
+        'E_MEMBER_UNCONFIRMED',
+        `${this.#node.membership.self.cell} was restored or recovered, and has not confirmed the space of ${cell} since`,
+        {
+          hint: 'ask its operator to run `kairos share confirm`',
+        },
+      )
     const isOther = cell !== this.#node.membership.self.cell
     const isAdmitted = this.#node.chain.state.operators.some((operator) => operator.cell === cell)
     if (offered > 0 && isOther && isAdmitted && tenants.get(tree, cell) === undefined) await this.allow(cell, offered)
@@ -92,6 +100,8 @@ export class Tenants {
     // An earlier tenant of this name may have had a successor.
     if (tenants.get(this.#state.tree, cell) === undefined)
       await setShare(this.#state, { kind: 'tenant', name: cell, audience: PRIVATE })
+    await confirmOpenings(this.#state, [openingOfSpace(cell)])
+    await confirmCells(this.#state, [cell])
     return this.edit(cell, (edit) => {
       const marks = { revision: '', added: newMark(), freed: newMark() }
       edit.tenant ??= { spaceBytes, usedBytes: 0, retainMs: RETAIN_MS, endsAt: null, dueAt: null, roots: 0, ...marks }

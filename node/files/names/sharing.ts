@@ -1,10 +1,10 @@
 // A name stays in its cell until it is shared. Its content and its IPNS record have the same audience.
 import { command } from '../../../protocols/shared/advice.ts'
-import type { Tree } from '../../../consensus/cell-state/index.ts'
+import { isUnconfirmed, type Tree } from '../../../consensus/cell-state/index.ts'
 import { MESH, mayRead, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { audienceOf, sharesOfKind } from '../../mesh/shares/index.ts'
-import { isWhollyPublic, publishesAll } from '../pins/index.ts'
+import { isWhollyPublic, openingOfMark, publishesAll } from '../pins/index.ts'
 import { agreedNames } from '../pins/index.ts'
 import { publications } from './ipns/commands.ts'
 
@@ -17,7 +17,8 @@ export function mayReadName({ membership, cellState }: NodeContext, peerId: stri
 
 /** Any member may read what the DHT holds, so it gets only the records of names that are public or shared with the mesh. */
 export function isRecordOpen(tree: Tree, name: string, cid: string): boolean {
-  return audienceOf(tree, KIND, name).includes(MESH[0]!) || publishesAll(tree, `@${name}`) || isWhollyPublic(tree, cid)
+  const isPublic = publishesAll(tree, `@${name}`) && !isUnconfirmed(tree, openingOfMark(`@${name}`))
+  return audienceOf(tree, KIND, name).includes(MESH[0]!) || isPublic || isWhollyPublic(tree, cid)
 }
 
 export function* listShared(tree: Tree): Generator<Shared> {

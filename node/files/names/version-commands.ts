@@ -5,6 +5,7 @@ import {
   defineCommand,
   MAX_GROWTH,
   noteShared,
+  isUnconfirmed,
   pinOf,
   pinSpecSchema,
   requireVersion,
@@ -125,6 +126,8 @@ function mirror(draft: Draft, text: string, values: NameValue[]): Result {
 function setReaders(draft: Draft, text: string, audience: Audience | undefined, [before, newest]: number[]): Result {
   const [had, known] = [before === 0 ? [] : audienceOf(draft.tree, 'name', text), firstVersions(draft.tree, text)]
   const stored = shares.get(draft.tree, `name/${text}`)?.audience ?? []
+  // The readers of an unconfirmed share read nothing, but keep their first versions until the owner has decided.
+  if (audience === undefined && before !== 0 && isUnconfirmed(draft.tree, { kind: 'name', name: text })) return OK
   const isSame = [stored, shareOf(draft.tree, 'name', text)?.audience ?? []].every((one) => `${one}` === `${audience}`)
   const result =
     audience === undefined || isSame

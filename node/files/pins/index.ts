@@ -79,6 +79,7 @@ export {
   publicSet,
   type OutsideMark,
   type OutsideReport,
+  openingOfMark,
 } from './marks/mark-commands.ts'
 export {
   askedMetadata,

@@ -24,9 +24,12 @@ const MAX_READERS = 1024
 
 const FOR_WITNESSES: Grant['reason'][] = ['epochs', 'glyph', 'snapshot', 'public']
 
+/** The chain needs the first two, and each copy at a host is confirmed by itself. */
+const FOR_HELD_BACK: Grant['reason'][] = ['epochs', 'release', 'copy', 'hosted']
+
 const folderHome = optionalService<{ mayFetch(reader: Member, cid: CID): Promise<boolean> }>('folder-home')
 
-type Reader = Pick<Member, 'peerId' | 'cell' | 'role'> & { readsContent: boolean }
+type Reader = Pick<Member, 'peerId' | 'cell' | 'role'> & { readsContent: boolean; isHeldBack?: boolean }
 
 export class Access {
   readonly #node: NodeContext
@@ -78,7 +81,9 @@ export class Access {
     const reader = this.#node.membership.member(peerId)
     if (reader === undefined) return false
     const readsContent = READERS.includes(reader.role) && holds(this.#node.membership.limitOf(peerId), ['content.read'])
-    if (await this.#isInScope({ peerId, cell: reader.cell, role: reader.role, readsContent }, cid)) return true
+    const isHeldBack = this.#node.membership.isHeldBack(reader)
+    if (await this.#isInScope({ peerId, cell: reader.cell, role: reader.role, readsContent, isHeldBack }, cid))
+      return true
     return this.#node.ifRunning(folderHome)?.mayFetch(reader, cid) ?? false
   }
 
@@ -138,7 +143,7 @@ export class Access {
     return hasEnded ? undefined : loan
   }
 
-  #isOpen({ cell, role, peerId, readsContent }: Reader, scope: string, cid: CID): boolean {
+  #isOpen({ cell, role, peerId, readsContent, isHeldBack }: Reader, scope: string, cid: CID): boolean {
     const { cellState, clock } = this.#node
     if (readsContent && (scope === GIVEN + cell || scope.startsWith(`${HOSTED}${cell}/`))) return true
     const loan = this.#loanOf(`${peerId} ${scope}`) ?? (role === 'full' ? this.#loanOf(`${cell} ${scope}`) : undefined)
@@ -151,7 +156,8 @@ export class Access {
     const reaches = ({ isDirect }: Grant): boolean =>
       !isDirect || equals(CID.parse(scope).multihash.bytes, cid.multihash.bytes)
     const grants = grantsOn(cellState.tree, pinOf(cellState.tree, scope), clock.latest())
-    return grants.some((grant) => isFor(grant) && reaches(grant))
+    const counts = ({ reason }: Grant): boolean => !isHeldBack || FOR_HELD_BACK.includes(reason)
+    return grants.some((grant) => counts(grant) && isFor(grant) && reaches(grant))
   }
 
   get #isBehind(): boolean {

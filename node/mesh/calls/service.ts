@@ -1,5 +1,5 @@
 import type { PeerId, Stream } from '@libp2p/interface'
-import type { Member } from '../../../protocols/admission/index.ts'
+import { refuse, type Member } from '../../../protocols/admission/index.ts'
 import { BULK_CALLS_PROTOCOL, CALLS_PROTOCOL, receiveCall, type Accepted } from '../../../protocols/calls/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
@@ -54,6 +54,8 @@ class CallServer {
     const route = this.#routes.get(call.head.route) ?? (await findRoute(call.head.route))
     if (route === undefined) throw outdated(self.name)
     this.#routes.set(call.head.route, route)
+    // The other operators approve a recovery by the routes that need no right.
+    if (route.peers?.need !== 'everybody' && membership.isHeldBack(member)) throw refuse('E_MEMBER_UNCONFIRMED')
     requireMayCall(self, peer, route)
     if ((protocol === BULK_CALLS_PROTOCOL) !== (route.peers?.isBulk === true))
       throw new CodedError('E_FRAME_SCHEMA', `${route.path} is not served over ${protocol}`)

@@ -84,7 +84,9 @@ export const ERRORS: ErrorTable = {
   E_MESH_HALTED: unhealthy('No epoch has become final for much longer than the policy allows.'),
   E_CHAIN_RECOVERING: unhealthy('This node has stopped voting and takes part in a recovery of the chain.'),
   E_CHAIN_RECOVERED: unhealthy('Other nodes continue after a recovery that this operator has not signed or accepted.'),
-  E_RECOVERY_REFUSED: refused('The chain cannot be recovered in that way, or does not need it.'),
+  E_RECOVERY_REFUSED: refused(
+    'The cell or the chain cannot be recovered or restored in that way, or does not need it.',
+  ),
   E_MESH_NO_QUORUM: unhealthy(
     'Validators with a third or more of the voting power are offline, so no epoch becomes final.',
   ),

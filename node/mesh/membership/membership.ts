@@ -220,7 +220,14 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   /** All that a connected peer may do; undefined if it is not limited. A peer that is not remembered may do nothing. */
   limitOf(peerId: PeerId | string): readonly string[] | undefined {
     const known = this.#known.get(peerId.toString(), 0)
-    return known === undefined || this.awaitsVote(known.peerId) ? [] : known.allow
+    if (known === undefined || this.awaitsVote(known.peerId) || this.verifier.held.has(known.peerId)) return []
+    return known.allow
+  }
+
+  /** Whether the peer waits for the owner to confirm it after a restore or a recovery of this cell. */
+  isHeldBack({ peerId, cell }: Pick<Member, 'peerId' | 'cell'>): boolean {
+    const { held, roster } = this.verifier
+    return held.has(peerId) || (cell !== this.self.cell && roster?.isOutsiderUnconfirmed(peerId, cell) === true)
   }
 
   /** Like `member`, but also verifies the certificate that this node's cell has committed for a peer not met yet. */

@@ -22,6 +22,7 @@ import { Issuers, until, type IssuerNetwork } from './issuers.ts'
 import { LearnedEntries, type Entry, type RosterNetwork } from './roster/learned-entries.ts'
 import { isSound } from './lineage.ts'
 import { isFellow } from './of-cell.ts'
+import { HeldNodes } from './roster/held-nodes.ts'
 import type { OwnRoster } from './roster/own-roster.ts'
 import type { MeshRevocations, MeshView } from './roster/revocations.ts'
 import { entryOf } from './roster/short-entry.ts'
@@ -68,8 +69,7 @@ export class Verifier implements Facts {
   readonly refused = new BoundedMap<string, { claimed: Member; kind: Refused['kind']; code: string; at: number }>(
     MAX_REFUSED,
   )
-  /** The nodes that have been refused because a restored backup does not know them, oldest first. */
-  readonly #newcomers = new BoundedMap<string, Certificate>(MAX_REFUSED)
+  readonly held: HeldNodes = new HeldNodes(this)
   readonly #admitted = new Map<string, number>()
   /** The cells whose nodes have shown another cell's invitation. */
   readonly #invited = new Set<string>()
@@ -267,12 +267,12 @@ export class Verifier implements Facts {
   #admit(verdict: Admitted, { chain, lineage, answers }: Claim): Admitted {
     const { peerId, cell, role } = verdict.member
     this.refused.delete(peerId)
-    if (verdict.ground === 'line') return verdict
-    if (this.hasState(cell)) this.#requireConfirmed(peerId, chain.at(-1))
+    if (verdict.ground === 'line') return (this.held.forget(peerId), verdict)
+    this.held.admit(verdict.member, chain.at(-1))
     for (const { link } of listCrossings(this, chain))
       if (this.#invited.size < MAX_INVITED) this.#invited.add(link.cell)
     this.#noteFounding([...lineage, ...chain])
-    if (wasLost(this, chain)) this.roster?.adopt(chain.at(-1)!)
+    if (wasLost(this, chain) && !this.held.has(peerId)) this.roster?.adopt(chain.at(-1)!)
     const entry = role === 'full' ? this.findEntry(cell, peerId) : undefined
     // A node that sets its state aside must still know the members that it has to ask for a new one.
     if (entry?.status === 'active' && this.hasState(cell)) void this.#learned.keep(cell, peerId, entry)
@@ -281,18 +281,9 @@ export class Verifier implements Facts {
     return verdict
   }
 
-  #requireConfirmed(peerId: string, certificate: Certificate | undefined): void {
-    if (!this.roster!.isUnconfirmed(peerId, certificate)) return
-    if (certificate !== undefined && this.roster!.entry(peerId) === undefined) this.#newcomers.set(peerId, certificate)
-    throw refuse('E_MEMBER_UNCONFIRMED')
-  }
-
-  /** Lists the nodes of this cell that the restored backup does not know, and that have tried to connect. */
+  /** Lists the nodes of this cell that its restored or recovered state does not know, and that have tried to connect. */
   listNewcomers(): Certificate[] {
-    const isGone = (peerId: string): boolean => this.isRevoked(peerId, undefined)
-    return [...this.#newcomers.values()].filter(
-      ({ subject, issuer }) => this.roster!.entry(subject) === undefined && !isGone(subject) && !isGone(issuer),
-    )
+    return this.held.listNewcomers()
   }
 
   #refuse({ kind, claimed, error }: Refused): never {

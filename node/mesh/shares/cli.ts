@@ -39,9 +39,11 @@ export const register: Register = (program, io) => {
   })
   routeVerb(share, io, confirmShares, {
     arguments: ['kind', 'name'],
-    description: 'after a restore, confirm the nodes, public pins and shares that `share ls` shows as unconfirmed',
+    description:
+      'after a restore or a recovery, confirm the nodes, public pins and shares that `share ls` shows as unconfirmed',
     examples: ['kairos share confirm', 'kairos share confirm node laptop'],
-    warning: () => 'This also brings back any access that you took away after the backup. `kairos share ls` lists it.',
+    warning: () =>
+      'This also brings back any access that you took away in the time that the cell has lost. `kairos share ls` lists it.',
     text: ({ confirmed }) =>
       confirmed.map((one) => `Confirmed: ${one.kind} ${nameOf(one)}`).join('\n') || 'Nothing is unconfirmed.',
   })

@@ -75,7 +75,7 @@ export const listOpenings: ListOpenings = function* (tree, origin) {
   }
 }
 
-/** A share from a backup does not count until the owner has confirmed it. */
+/** After a restore or a recovery, a share does not count until the owner has confirmed it. */
 export function shareOf(tree: Tree, kind: string, name: string): Share | undefined {
   const share = shares.get(tree, `${kind}/${name}`)
   return share === undefined || isUnconfirmed(tree, { kind, name }) ? undefined : share

@@ -13,4 +13,4 @@ export {
 } from './commands.ts'
 export { shareParam, shareRights } from './params.ts'
 export { parseAudience, setShare } from './set-share.ts'
-export { confirmOpenings, listAllOpenings } from './restored.ts'
+export { confirmCells, confirmOpenings } from './restored.ts'

@@ -1,23 +1,29 @@
-// What waits for the owner after a restore (docs/operate/backup.md, "Confirm who has access").
+// What waits for the owner after a restore or a recovery (docs/operate/backup.md, "Confirm who has access").
 import {
+  isCellUnconfirmed,
   isUnconfirmed,
   keyOfOpening,
+  OTHER_CELLS,
   requestOf,
   type Opening,
-  type Origin,
-  type Tree,
 } from '../../../consensus/cell-state/index.ts'
-import type { Shared } from '../../base/host/audience.ts'
-import { allFeatures } from '../../base/host/catalog.ts'
+import { cellSchema } from '../../../protocols/admission/names.ts'
+import type { Audience } from '../../base/host/audience.ts'
 import type { CellState } from '../cell/index.ts'
-import { CONFIRMED_AT_ONCE, shareConfirm } from './commands.ts'
+import { CONFIRMED_AT_ONCE, shareConfirm, shareSet } from './commands.ts'
 
-export async function listAllOpenings(tree: () => Tree, origin: Origin): Promise<(Shared & Opening)[]> {
-  const declared = await Promise.all(allFeatures().flatMap(({ commands }) => commands?.() ?? []))
-  return declared.flatMap(({ listOpenings }) => [...(listOpenings?.(tree(), origin) ?? [])])
-}
+type Proposer = Pick<CellState, 'tree' | 'submit'>
 
-export async function confirmOpenings(cell: Pick<CellState, 'tree' | 'submit'>, openings: Opening[]): Promise<void> {
+export async function confirmOpenings(cell: Proposer, openings: Opening[]): Promise<void> {
   const keys = openings.filter((one) => isUnconfirmed(cell.tree, one)).map(keyOfOpening)
   while (keys.length > 0) await cell.submit(requestOf(shareConfirm, { keys: keys.splice(0, CONFIRMED_AT_ONCE) }))
+}
+
+/** An owner who gives something to a cell by its name has confirmed that cell. `mesh` and `public` name none. */
+export async function confirmCells(cell: Proposer, audience: Audience): Promise<void> {
+  for (const name of audience) {
+    if (['mesh', 'public'].includes(name) || !cellSchema.safeParse(name).success) continue
+    const key = keyOfOpening({ ...OTHER_CELLS, name })
+    if (isCellUnconfirmed(cell.tree, name)) await cell.submit(requestOf(shareSet, { key, share: { audience: [name] } }))
+  }
 }

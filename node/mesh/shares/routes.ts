@@ -12,7 +12,10 @@ const shareRow = z
     audience: z.array(z.string()).describe('The names of cells, `mesh` or `public`'),
     end: z.string().nullable().describe('The command that ends the sharing; null if it is always shared'),
     ending: commandShape.nullable().describe('The same command, as its verb and arguments'),
-    isUnconfirmed: z.literal(true).exactOptional().describe('It comes from a backup, and waits for `share confirm`'),
+    isUnconfirmed: z
+      .literal(true)
+      .exactOptional()
+      .describe('It waits for `share confirm` after a restore or a recovery'),
   })
   .meta({ id: 'ShareRow' })
 export type ShareRow = z.output<typeof shareRow>
@@ -48,7 +51,7 @@ export const confirmShares = defineRoute({
   path: '/api/v1/shares/confirm',
   policy: 'admin',
   subject: [],
-  summary: 'Lets the nodes, shares and public content of a restored backup count again.',
+  summary: 'Lets the nodes, shares and public content of a restored or recovered cell count again.',
   params: z.strictObject({
     kind: z.string().min(1).max(16).exactOptional().describe('Only this kind, as `share ls` shows it'),
     name: z.string().min(1).max(512).exactOptional().describe('Only this name or CID'),

@@ -1,4 +1,4 @@
-import { isUnconfirmed, type Opening } from '../../../consensus/cell-state/index.ts'
+import { isUnconfirmed, OTHER_CELLS, type Opening } from '../../../consensus/cell-state/index.ts'
 import { command, formatCommand, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
@@ -10,10 +10,11 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import { serve } from '../../base/http/serve.ts'
+import { listAllOpenings } from '../cell/index.ts'
 import { recordShare } from './any-role.ts'
 import { ALL, audienceOf, sharesOfKind } from './commands.ts'
 import { readAudiences, setAudience } from './peer-routes.ts'
-import { confirmOpenings, listAllOpenings } from './restored.ts'
+import { confirmCells, confirmOpenings } from './restored.ts'
 import { confirmShares, endShare, listShares, shareAll, type ShareRow } from './routes.ts'
 import { parseAudience, setShare } from './set-share.ts'
 
@@ -40,7 +41,26 @@ export function create(node: NodeContext): RunningFeature {
 
 type Listed = Shared & Pick<ShareRow, 'isUnconfirmed'>
 
-async function listUnconfirmed({ cellState, membership }: NodeContext): Promise<(Shared & Opening)[]> {
+/** Lists the other cells that wait, as far as this node knows of them. */
+function listUnconfirmedCells({ membership, chain }: NodeContext): (Shared & Opening)[] {
+  const signers = chain.state.operators.flatMap(({ cell }) =>
+    membership.verifier.signersOf(cell).map((peerId) => ({ peerId, cell })),
+  )
+  const waiting = [...membership.members(), ...signers].filter(
+    (one) => one.cell !== membership.self.cell && membership.isHeldBack(one),
+  )
+  return [...Map.groupBy(waiting, ({ cell }) => cell)].map(([name, [first]]) => ({
+    kind: OTHER_CELLS.kind,
+    name,
+    audience: [name],
+    end: membership.verifier.isOperator(name)
+      ? command('validator move remove-operator', [name])
+      : command('member rm', [first!.peerId]),
+  }))
+}
+
+async function listUnconfirmed(node: NodeContext): Promise<(Shared & Opening)[]> {
+  const { cellState, membership } = node
   const { verifier, self } = membership
   const all = await listAllOpenings(() => cellState!.tree, verifier.roster!.origin)
   const newcomers = verifier.listNewcomers().map(({ subject, name }) => ({
@@ -50,7 +70,8 @@ async function listUnconfirmed({ cellState, membership }: NodeContext): Promise<
     audience: [self.cell],
     end: command('member rm', [subject]),
   }))
-  return [...all.filter((one) => isUnconfirmed(cellState!.tree, one)), ...newcomers]
+  const held = all.filter((one) => one.kind !== OTHER_CELLS.kind && isUnconfirmed(cellState!.tree, one))
+  return [...held, ...newcomers, ...listUnconfirmedCells(node)]
 }
 
 async function checkUnconfirmed(node: NodeContext): Promise<Finding[]> {
@@ -59,8 +80,8 @@ async function checkUnconfirmed(node: NodeContext): Promise<Finding[]> {
   return [
     warning(
       'restored access',
-      `the cell was restored from a backup, so these are held back until you confirm them: ${someOf(waiting)}`,
-      suggest`check ${command('share ls')}, end what you had withdrawn after the backup, and run ${command('share confirm')}`,
+      `the cell was restored or recovered, so these are held back until you confirm them: ${someOf(waiting)}`,
+      suggest`check ${command('share ls')}, end what you had withdrawn in the lost time, and run ${command('share confirm')}`,
     ),
   ]
 }
@@ -75,12 +96,15 @@ async function confirm(node: NodeContext, { kind, name }: ParamsOf<typeof confir
     throw new CodedError('E_SHARE_UNKNOWN', `no ${kind} ${name === undefined ? '' : `called ${name} `}is unconfirmed`, {
       hint: 'give the kind and the name as `kairos share ls` shows them',
     })
-  // A node that the backup does not know chooses its own name, and could take that of another.
+  // A node that the state does not know chooses its own name, and could take that of another.
   if (meant.length > 1 && name !== undefined)
     throw new CodedError('E_INVALID_INPUT', `${meant.length} shares of that kind are called ${name}`, {
       hint: `give one of ${someOf(meant.map((one) => one.name))}`,
     })
-  await confirmOpenings(node.cellState!, meant)
+  const hasAllCells = name === undefined && (kind ?? OTHER_CELLS.kind) === OTHER_CELLS.kind
+  await confirmOpenings(node.cellState!, hasAllCells ? [...meant, OTHER_CELLS] : meant)
+  const audiences = meant.flatMap((one) => (one.kind === 'node' ? [] : one.audience))
+  await confirmCells(node.cellState!, [...new Set(audiences)])
   for (const certificate of verifier.listNewcomers())
     if (meant.some((one) => one.name === certificate.subject)) await verifier.roster!.commit(certificate)
   return meant
@@ -90,7 +114,11 @@ async function listShared(node: NodeContext): Promise<Listed[]> {
   await node.cellState!.read()
   const waiting = (await listUnconfirmed(node)).map((one) => ({ ...one, isUnconfirmed: true as const }))
   const ofFeatures = await Promise.all(allFeatures().map(async ({ shared }) => [...((await shared?.(node)) ?? [])]))
-  return [...sharesOfKind(node.cellState!.tree, ALL.kind), ...ofFeatures.flat(), ...waiting]
+  // What is always shared is not shared while it waits.
+  const isWaiting = (one: Shared): boolean =>
+    one.end === null && waiting.some(({ kind, name }) => kind === one.kind && name === one.name)
+  const open = ofFeatures.flat().filter((one) => !isWaiting(one))
+  return [...sharesOfKind(node.cellState!.tree, ALL.kind), ...open, ...waiting]
 }
 
 function rowOf({ kind, name, label, audience, end, isUnconfirmed: waits }: Listed): ShareRow {

@@ -6,6 +6,7 @@ import { joinAudiences, MESH, PRIVATE, type Audience } from '../../base/host/aud
 import type { CellState } from '../cell/index.ts'
 import type { Membership } from '../membership/index.ts'
 import { shareOf, shares, shareSet, type Share } from './commands.ts'
+import { confirmCells } from './restored.ts'
 
 /**
  * Reads the words of `--share`. A misspelled cell is refused, because a later cell of that name would get access.
@@ -37,4 +38,5 @@ export async function setShare(
       ? shares.get(cell.tree, key) === undefined
       : isDeepStrictEqual(shareOf(cell.tree, kind, name), share)
   if (!isDone) await cell.submit(requestOf(shareSet, { key, share }))
+  await confirmCells(cell, audience)
 }

@@ -48,7 +48,7 @@ const summarySchema = z.object({
 })
 export type Summary = z.output<typeof summarySchema>
 
-const FILE_NAMES = ['genesis', 'certificate', 'config', 'key', 'addresses'] as const
+const FILE_NAMES = ['genesis', 'certificate', 'config', 'key', 'addresses', 'members'] as const
 export type FileName = (typeof FILE_NAMES)[number]
 /** Further files, by their paths in the node's directory: a replaced key that folders still need, and the trust in updates. */
 export const LOCAL_FILE = /^(node\.key\.former|update\/(trust|(root|timestamp|snapshot)-[\da-f]{16})\.json)$/

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import { createGenesis, foundingReference, meshIdOf } from '../../../protocols/admission/index.ts'
+import { createGenesis, foundingReference, meshIdOf, type Genesis } from '../../../protocols/admission/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Config } from '../../base/config/schema.ts'
 import type { Paths } from '../../base/config/paths.ts'
@@ -8,6 +8,7 @@ import { genesisText, readMembership } from '../../mesh/membership/index.ts'
 import { peerIdOfKey, sealOf } from '../../base/sealing/node-key.ts'
 import { formatNodeKey, parseNodeKey } from '../../base/storage/key-file.ts'
 import { readText } from '../../base/storage/text-file.ts'
+import { placesOf } from './places.ts'
 import type { Verified } from './verify.ts'
 
 /** Which node a restore makes of a directory. */
@@ -19,6 +20,9 @@ export interface Identity {
   kind: 'same' | 'member' | 'new'
   peerId: string
   meshId: string
+  genesis: Genesis
+  /** A new mesh that only serves to look at the backup, and so gets neither its key nor its configuration. */
+  isTrial?: true
   /** Whether the directory was this node's before, so that the stores which are whole can stay. */
   isOwnDirectory: boolean
   /** The files that the directory lacks. */
@@ -32,7 +36,7 @@ const UNREADABLE = new Set(['E_KEY_MISSING', 'E_KEY_INVALID', 'E_MEMBERSHIP_CORR
  * @throws {CodedError} E_BACKUP_FOREIGN, E_KEY_MISSING
  */
 export async function identityFor(backup: Verified, paths: Paths, config: Config, keyFile?: string): Promise<Identity> {
-  const { header, files } = backup
+  const { header, files, genesis } = backup
   const [own, membership] = [
     await unlessUnreadable(peerIdOfKey(paths.key)),
     await unlessUnreadable(readMembership(paths)),
@@ -47,7 +51,7 @@ export async function identityFor(backup: Verified, paths: Paths, config: Config
       throw foreign(
         `the node in ${paths.root} is not a full node of the cell ${header.cell}, to which the backup belongs`,
       )
-    return { kind: 'member', peerId: own, meshId: header.meshId, isOwnDirectory: true, files: {} }
+    return { kind: 'member', peerId: own, meshId: header.meshId, genesis, isOwnDirectory: true, files: {} }
   }
   if (own === undefined && membership !== undefined && existsSync(paths.config) && config.name !== header.name)
     throw foreign(`${paths.root} is the directory of ${config.name}, but ${header.name} made the backup`)
@@ -64,9 +68,18 @@ export async function identityFor(backup: Verified, paths: Paths, config: Config
     kind: 'same',
     peerId: header.peerId,
     meshId: header.meshId,
+    genesis,
     isOwnDirectory: own !== undefined,
     files: lacking,
   }
+}
+
+/** @throws {CodedError} E_BACKUP_FOREIGN if any part of a node is there, also by a setting in the environment */
+export async function identityOfTrial(backup: Verified, paths: Paths): Promise<Identity> {
+  const parts = [paths.key, paths.genesis, paths.config, paths.blocks, ...Object.values(placesOf(paths))]
+  const taken = parts.find((path) => existsSync(path))
+  if (taken !== undefined) throw foreign(`a backup is tried only in an empty directory, but ${taken} exists`)
+  return { ...(await newMesh(backup)), isTrial: true }
 }
 
 /**
@@ -109,7 +122,7 @@ async function newMesh({ header: { name, cell }, genesis: old }: Verified): Prom
   const settings = { name: old.name, reference: foundingReference(old), omega, collapseThreshold, epochMs }
   const genesis = createGenesis([{ peerId, name, role: 'full', cell }], settings)
   const files = { key: formatNodeKey(key), genesis: genesisText(genesis) }
-  return { kind: 'new', peerId, meshId: meshIdOf(genesis), isOwnDirectory: false, files }
+  return { kind: 'new', peerId, meshId: meshIdOf(genesis), genesis, isOwnDirectory: false, files }
 }
 
 async function unlessUnreadable<T>(reading: Promise<T>): Promise<T | undefined> {

@@ -6,7 +6,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { version } from '../../base/host/version.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { FetchOptions } from '../../files/content/index.ts'
-import { genesisText } from '../../mesh/membership/index.ts'
+import { genesisText, isOfCell } from '../../mesh/membership/index.ts'
 import { openedAt } from '../../base/storage/database.ts'
 import { readOptional } from '../../base/storage/files.ts'
 import { FORMAT, fileRow, jsonFrame, type Header, type Summary } from './archive.ts'
@@ -99,6 +99,7 @@ function headerOf(
 async function* filesOf({ paths, membership, network }: NodeContext): AsyncGenerator<Row> {
   yield fileRow('genesis', Buffer.from(genesisText(membership.genesis)))
   yield fileRow('addresses', Buffer.from(network.addresses().join('\n')))
+  yield fileRow('members', Buffer.from((await listMemberAddresses({ membership, network })).join('\n')))
   const certificate = await readOptional(paths.certificate)
   const config = (await mergedConfig(paths.config)) ?? (await readOptional(paths.config))
   if (certificate !== undefined) yield fileRow('certificate', certificate)
@@ -112,4 +113,12 @@ async function* paced(frames: AsyncIterable<Frame>, signal: AbortSignal): AsyncG
     yield frame
     await nextTurn()
   }
+}
+
+/** The stored addresses of peers may be half a minute old, and so lack a member that has just joined. */
+async function listMemberAddresses({ membership, network }: Pick<NodeContext, 'membership' | 'network'>) {
+  const known = await network.libp2p.peerStore.all()
+  return known
+    .filter(({ id }) => isOfCell(membership, id, ['full']))
+    .flatMap(({ id, addresses }) => addresses.map(({ multiaddr }) => `${multiaddr}/p2p/${id}`))
 }

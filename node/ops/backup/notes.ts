@@ -19,6 +19,7 @@ const NAMED_SITES = 16
 const has = (tree: Tree, map: string): boolean => !entries(tree, { prefix: featureMapKeys(map) }).next().done
 
 export function* notesOn({ header, tree, files }: Verified, identity: Identity): Generator<string> {
+  if (identity.isTrial) return yield* notesOnTrial(tree, header.content)
   if (identity.kind === 'new')
     yield (
       'The backup has no key, so this node founds a new mesh with the pins, names and other agreed state of the old ' +
@@ -28,15 +29,15 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
     )
   else
     yield (
-      'This node is the only voter of its cell, and open tickets are void. Other full nodes that still run form a ' +
-      'second cell until `kairos recover` there joins this one. In a mesh with other operators, those must accept the new ' +
+      'This node is the only voter of its cell, and open tickets are void. Each other full node that is left joins ' +
+      'this one by `kairos recover` there. In a mesh with other operators, those must accept the new ' +
       'generation by a motion. All tokens are ' +
       'void too, and the agents that they started are suspended until `kairos agent update` resumes them. ' +
       'The functions that they deployed are suspended until you deploy them again. Open tallies are lost.'
     )
   yield (
-    'You may have taken access away after the backup was made, so nothing is public or shared, and the other nodes of ' +
-    'the cell are refused. When the node runs, check `kairos share ls`, end what you had withdrawn, and run ' +
+    'You may have taken access away after the backup was made, so nothing is public or shared, and no other node ' +
+    'has access. When the node runs, check `kairos share ls`, end what you had withdrawn, and run ' +
     '`kairos share confirm`.'
   )
   yield* notesOnSealed(tree, identity)
@@ -60,6 +61,15 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
       '`kairos host rm CELL`.'
     )
   if (has(tree, 'folders')) yield noteOnFolders(identity, header.content)
+}
+
+function* notesOnTrial(tree: Tree, hasContent: boolean): Generator<string> {
+  yield (
+    'This is a trial. The node has a new key, a mesh of its own and none of your settings, so it reaches no member and ' +
+    'publishes nothing. Look at it with `kairos pin ls`, `name ls`, `get` and `kv ls`, and then stop it and delete its directory.'
+  )
+  if (!hasContent) yield 'The backup has no content, so the pins are listed but cannot be read.'
+  else if (has(tree, 'folders')) yield 'To read a folder, run `kairos folder recover DIRECTORY --key-file FILE`.'
 }
 
 function noteOnReadings(tree: Tree): string {

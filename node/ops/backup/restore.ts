@@ -7,8 +7,10 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import {
   finishSwap,
   openStoredState,
+  originOf,
   startGeneration,
   readSuperseded,
+  type Lookout,
   type ScratchTree,
 } from '../../mesh/cell/index.ts'
 import type { Paths } from '../../base/config/paths.ts'
@@ -27,6 +29,14 @@ import { hasChain, isWhole, unpack } from './stores.ts'
 import type { Verified } from './verify.ts'
 import { FROM_BACKUP, nameJournalOwner } from '../../records/journal/index.ts'
 
+/** A trial may run beside the real node, so it takes none of its ports. The other defaults reach nothing outside the machine. */
+const TRIAL_CONFIG = {
+  'api.port': '0',
+  'network.listen': '/ip4/127.0.0.1/tcp/0',
+  'network.mdns': 'false',
+  'update.method': 'off',
+}
+
 export interface RestoreInit {
   backup: Verified
   /** Holds the backup's state if that is large. */
@@ -34,6 +44,7 @@ export interface RestoreInit {
   /** Reads the backup again. */
   chunks: () => AsyncIterable<Uint8Array>
   identity: Identity
+  lookout: Lookout | 'diagnosed' | 'new mesh'
   /** Its lock is held, and its paths are those of the configuration. */
   place: Workplace
   signal: AbortSignal
@@ -97,6 +108,8 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
   const { number } = await startGeneration({
     directory: stagedOf(places.cell),
     owner: { meshId: identity.meshId, peerId: identity.peerId, cell: backup.header.cell },
+    origin: originOf({ genesis: identity.genesis, self: backup.header }),
+    lookout: init.lookout,
     tree,
     cause: 'restore',
     ...(await laterKnowledge(places.cell, identity)),
@@ -162,9 +175,16 @@ async function stageFiles(
 async function configure({ backup: { header, files }, identity, place }: RestoreInit): Promise<void> {
   const isThere = existsSync(place.paths.config)
   if (isThere && identity.kind === 'member') return
-  if (!isThere && files.config !== undefined) await writeFileDurable(place.paths.config, withoutPlaces(files.config))
+  if (!isThere && files.config !== undefined && !identity.isTrial)
+    await writeFileDurable(place.paths.config, withoutPlaces(files.config))
   const alone = identity.kind === 'new' ? { 'network.bootstrap': '[]' } : {}
-  await writeConfig(place, { name: header.name, 'node.role': 'full', 'node.cell': header.cell, ...alone })
+  await writeConfig(place, {
+    name: header.name,
+    'node.role': 'full',
+    'node.cell': header.cell,
+    ...alone,
+    ...(identity.isTrial && TRIAL_CONFIG),
+  })
 }
 
 async function removeAll(paths: readonly string[]): Promise<void> {

@@ -1,22 +1,11 @@
-import { assertInvariant } from '../../../protocols/shared/invariant.ts'
-import {
-  holdBack,
-  takeOver,
-  memoryPins,
-  pins,
-  unpin,
-  type Draft,
-  type Tree,
-} from '../../../consensus/cell-state/index.ts'
+import { takeOver, memoryPins, pins, unpin, type Draft, type Tree } from '../../../consensus/cell-state/index.ts'
 import { channelMap } from '../channels/index.ts'
 import { printable } from '../../base/cli/text.ts'
 import type { Identity } from './identity.ts'
-import { holdsSecrets, originOf, secrets } from '../../mesh/cell/index.ts'
-import { listAllOpenings } from '../../mesh/shares/index.ts'
+import { holdsSecrets, secrets } from '../../mesh/cell/index.ts'
 import type { Verified } from './verify.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { SealedMap } from '../../base/host/feature.ts'
-import { machineTime } from '../../base/host/wall-clock.ts'
 import { wantedCopies } from '../../files/pins/index.ts'
 
 /**
@@ -24,21 +13,13 @@ import { wantedCopies } from '../../files/pins/index.ts'
  *
  * @param hasBlocks - whether the blocks of the pins can be here
  */
-export async function restoredState(
-  backup: Verified,
-  identity: Identity,
-  hasBlocks: boolean,
-  now = machineTime(),
-): Promise<Tree> {
-  const { tree, genesis, header } = backup
+export async function restoredState(backup: Verified, identity: Identity, hasBlocks: boolean): Promise<Tree> {
+  const { tree } = backup
   const declared = await Promise.all(allFeatures().flatMap(({ commands }) => commands?.() ?? []))
   const lost = losesSealed(tree, identity) ? declared.flatMap(({ SEALED_MAPS = [] }) => SEALED_MAPS) : []
   const { kind, peerId } = identity
   const isNewMesh = kind === 'new'
-  const openings = await listAllOpenings(() => tree, originOf({ genesis, self: header }))
-  const held = openings.filter((one) => one.kind !== 'node' || (!isNewMesh && one.name !== peerId))
   return takeOver(tree, { peerId, isNewMesh }, (draft) => {
-    assertInvariant(holdBack(draft, held, now), 'a restore would give access that nobody has confirmed')
     if (lost.length > 0) empty(draft, lost)
     if (isNewMesh || !hasBlocks) unpinEpochs(draft)
     if (!hasBlocks) unpinMemory(draft, tree, isNewMesh)

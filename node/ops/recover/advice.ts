@@ -46,3 +46,5 @@ export function fetchLine(where: string, place: ActionTerms, premise?: Action['i
 export function sendLine(text: string, place: ActionTerms): Advice {
   return phrase(text, recoverWith(['--accept', 'LINE'], { ...place, from: recoverWith(['--line']) }))
 }
+
+export const CONFIRM_ACCESS = suggest`Nothing is public or shared, and no other node has access, until you confirm it. When this node runs, check ${command('share ls')}, end what you had withdrawn without this node, and run ${command('share confirm')}.`

@@ -6,48 +6,32 @@ import { createTemporary } from '../../base/cli/output.ts'
 import { resolvePaths } from '../../base/config/paths.ts'
 import { temporaryParent } from '../../base/storage/temporary.ts'
 import { ScratchTree } from '../../mesh/cell/index.ts'
-import { PeerMemory } from '../../mesh/network/index.ts'
-import { chunksOfFile, verifyBackup } from '../backup/index.ts'
-import { answers } from './answers.ts'
+import { chunksOfFile, verifyBackup, Whereabouts } from '../backup/index.ts'
 import type { StoppedFacts } from './plan.ts'
 import { storedCell } from './stored-cell.ts'
 
-const NETWORK_ROWS = '!network!'
-
-/** @returns a function that reads the backup once, and dials its members at each call. It finds nothing in a pipe. */
+/** @returns a function that reads the backup once, and seeks its members at each call. It finds nothing in a pipe. */
 export function lookFromBackup(io: Io, file: string): () => Promise<Partial<StoppedFacts>> {
   let reading: ReturnType<typeof read> | undefined
   return async () => {
     if (file === '-' || (await stat(file).catch(() => undefined))?.isFIFO() === true) return {}
-    const { cell, addresses, ...backup } = await (reading ??= read(io, file))
+    const { cell, lookout, ...backup } = await (reading ??= read(io, file))
     // A new mesh cannot split the old cell.
-    const full = backup.hasKey ? cell.members.filter(({ seat }) => seat !== 'none') : []
-    const found = await Promise.all(full.map(({ peerId }) => answers(peerId, addresses.get(peerId) ?? [], io.signal)))
-    return { cell, backup: { ...backup, answering: full.filter((_, at) => found[at]) } }
+    return { cell, backup: { ...backup, answering: backup.hasKey ? await lookout.findLiving() : [] } }
   }
 }
 
 async function read({ flags, env, signal }: Io, file: string) {
   const { root, key } = resolvePaths({ path: flags.path, env })
   const scratch = new ScratchTree(() => createTemporary(temporaryParent(root, { isLarge: true })))
-  const network = new Map<string, Uint8Array>()
+  const whereabouts = new Whereabouts()
   try {
-    const { header, genesis, tree, files } = await verifyBackup(
-      chunksOfFile(file, signal),
-      (subtrees) => scratch.store(subtrees),
-      ({ section, rows }) => {
-        for (const [name, value] of section === 'db' ? rows : []) {
-          const text = Buffer.from(name).toString()
-          if (text.startsWith(NETWORK_ROWS)) network.set(text.slice(NETWORK_ROWS.length), Uint8Array.from(value))
-        }
-      },
-    )
-    const peers = new PeerMemory({ get: async (name) => network.get(String(name)), put: async () => undefined })
-    await peers.load()
-    const addresses = new Map(peers.all().map((peer) => [peer.peerId, peer.addresses]))
-    addresses.set(header.peerId, files.addresses?.toString().split('\n') ?? [])
+    const chunks = chunksOfFile(file, signal)
+    const backup = await verifyBackup(chunks, (subtrees) => scratch.store(subtrees), whereabouts.onFrame)
+    const { header, genesis, tree, files } = backup
     const cell = storedCell(tree, { genesis, self: header }, () => false)
-    return { cell, addresses, created: header.created, hasKey: files.key !== undefined || existsSync(key) }
+    const lookout = await whereabouts.createLookout(backup, signal)
+    return { cell, lookout, created: header.created, hasKey: files.key !== undefined || existsSync(key) }
   } finally {
     await scratch.remove()
   }

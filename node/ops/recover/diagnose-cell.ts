@@ -10,7 +10,7 @@ import {
   suggest,
 } from '../../../protocols/shared/advice.ts'
 import { counted } from '../../base/cli/text.ts'
-import { fetchLine, giveUp, listNames, NEW_KEY, recoverWith, startThem } from './advice.ts'
+import { CONFIRM_ACCESS, fetchLine, giveUp, listNames, NEW_KEY, recoverWith, startThem } from './advice.ts'
 import { isHalted } from './diagnose-chain.ts'
 import { choicePlan, leaderlessPlan, rivalPlan } from './diagnose-history.ts'
 import { isAmong, mayPresume, namesIn, namesNobody, planOf, refusal, stuck, VOID } from './plan.ts'
@@ -71,7 +71,7 @@ function listPresentVoters(cell: CellFacts, { stolen }: Request): Member[] {
 function leaderAnswers(name: string): Error {
   return refusal(
     `the cell works, and ${name} leads it, so a restore would split it`,
-    'leave out --backup; to return the cell to a backup on purpose, use `kairos restore`',
+    'leave out --backup; to return the cell to a backup on purpose, stop all its full nodes and use `kairos restore`',
   )
 }
 
@@ -224,7 +224,7 @@ export function generationPlan(problem: string, cell: StoredCell, { lost, stolen
         : []),
       ...describeOrphans(cell, gone),
     ],
-    advice: [...(others.length > 0 ? adviseSurvivors(others) : []), ...describeGuests(cell, stolen)],
+    advice: [CONFIRM_ACCESS, ...(others.length > 0 ? adviseSurvivors(others) : []), ...describeGuests(cell, stolen)],
   })
 }
 

@@ -12,7 +12,7 @@ import {
 } from '../../../protocols/shared/advice.ts'
 import { describeEstranged, type Estranged } from '../../mesh/cell/index.ts'
 import { describeRefusal } from '../../mesh/membership/index.ts'
-import { fetchLine, listNames, NEW_KEY, recoverWith, sendLine } from './advice.ts'
+import { CONFIRM_ACCESS, fetchLine, listNames, NEW_KEY, recoverWith, sendLine } from './advice.ts'
 import { lineOf, type Terms } from './line.ts'
 import {
   allOperators,
@@ -199,10 +199,18 @@ export function requireSilent({ refusals }: RunningFacts, { lost, without, isFol
     )
 }
 
-function planConfirmation(restored: RunningFacts['refusals'][number]): Plan {
-  const confirm = command('share confirm', [], onNodes(restored.name))
-  const advice = [suggest`Run ${confirm} on ${restored.name}, and then this command again.`]
-  return planOf({ problems: [sentence(describeRefusal(restored))], advice, outlook: 'stuck' })
+function withConfirmation(plan: Plan, restored: RunningFacts['refusals'][number]): Plan {
+  const [list, confirm] = ['share ls', 'share confirm'].map((verb) => command(verb, [], onNodes(restored.name)))
+  const advice = suggest`To join the history of ${restored.name}, check ${list!} there, run ${confirm!}, and then this command again.`
+  const problems = [...plan.problems, sentence(describeRefusal(restored))]
+  return planOf({ problems, advice: [advice, ...plan.advice], outlook: 'stuck' })
+}
+
+/** @returns undefined unless the plan is to join a history that holds this node back, which would fail */
+export function awaitConfirmation({ steps, problems }: Plan, { refusals }: RunningFacts): Plan | undefined {
+  const members = steps.flatMap((step) => (step.kind === 'rejoin' ? (step.target?.members ?? []) : []))
+  const restored = refusals.find(({ code, peerId }) => code === 'E_MEMBER_UNCONFIRMED' && members.includes(peerId))
+  return restored && withConfirmation(planOf({ problems }), restored)
 }
 
 export function withRefusals(plan: Plan, facts: RunningFacts, request: Request): Plan {
@@ -210,7 +218,8 @@ export function withRefusals(plan: Plan, facts: RunningFacts, request: Request):
   if (plan.steps.length > 0) return plan
   const remote = refusals.filter(({ side }) => side === 'remote')
   const restored = remote.find(({ code }) => code === 'E_MEMBER_UNCONFIRMED')
-  if (restored !== undefined) return planConfirmation(restored)
+  if (restored !== undefined)
+    return withConfirmation(facts.connected.includes(restored.peerId) ? plan : planOf({}), restored)
   const local = refusals.filter((one) => one.side === 'local' && !one.isRevoked && one.code !== 'E_MEMBER_LEFT')
   const advice: Advice[] = [
     ...plan.advice,
@@ -334,6 +343,7 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
       VOID,
     ],
     advice: [
+      CONFIRM_ACCESS,
       ...(estranged ? [adviseOnReunion(estranged, true)] : []),
       sendLine(
         'Every other node of this cell must accept the line of `kairos recover --line`. Then make a new backup.',

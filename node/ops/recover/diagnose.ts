@@ -12,12 +12,14 @@ import {
   suggest,
   toAdvice,
 } from '../../../protocols/shared/advice.ts'
+import { refuseBesideLiving } from '../../mesh/cell/index.ts'
 import { fetchLine, giveUp, keepOn, listNames, recoverWith } from './advice.ts'
 import { diagnoseCell, generationPlan, restorePlan } from './diagnose-cell.ts'
 import { diagnoseChain } from './diagnose-chain.ts'
 import { describeExport, adviseOnExport, exportPlan, YIELDED } from './diagnose-history.ts'
 import { LOSSES, newStoresPlan } from './diagnose-stores.ts'
 import {
+  awaitConfirmation,
   asksForVote,
   cancelPlan,
   estrangedPlan,
@@ -91,6 +93,8 @@ function decide(facts: Facts, request: Request): Plan {
   const votes = { ...request, accept: request.accept.filter((terms) => asksForVote(facts, terms)) }
   // Whoever accepts a line has not said that anybody is lost.
   votes.isAttended &&= votes.accept.length === request.accept.length
+  const waiting = first && awaitConfirmation(first, facts)
+  if (waiting !== undefined) return waiting
   const plan = withUnfinished(first ?? withAbsences(diagnoseChain(facts, votes), facts), facts, request)
   return withLeftovers(withTwins(withRefusals(withReturn(plan, facts), facts, request), facts, request), facts, request)
 }
@@ -162,18 +166,13 @@ function emptyDirectoryPlan({ backup, cell }: StoppedFacts, file: string, reques
       losses: [`Every change after ${backup.created}, and the old mesh, because the backup has no key of it.`],
     })
   const thieves = [...request.stolen, ...(cell?.members.filter(({ isSelf }) => isSelf && request.isSelfStolen) ?? [])]
-  const running = backup?.answering.filter((one) => !isAmong(thieves, one)) ?? []
-  if (running.length > 0)
-    throw refusal(
-      `these members of the cell still run, so a restore here would split it: ${namesIn(running)}`,
-      'run this command there, with --backup only if that node has lost its state, and let this machine join with a ticket; name a node that is in the wrong hands with --stolen',
-    )
+  refuseBesideLiving(backup?.answering.filter((one) => !isAmong(thieves, one)) ?? [], 'restore')
   const plan = restorePlan(EMPTY, file, request, cell)
   const asked =
     backup === undefined
-      ? 'The members were not asked, because a pipe can be read only once.'
+      ? 'The restore is refused if a member answers at an address in the backup.'
       : `No member answers at the addresses that it had on ${backup.created}.`
-  const unseen = `${asked} If one still runs, you must choose between its history and this one.`
+  const unseen = `${asked} If one runs elsewhere, you must choose between its history and this one.`
   if (!request.isSelfStolen) return { ...plan, losses: [...plan.losses, unseen] }
   // The new key comes before the first start, so that the node never runs with the stolen one.
   const { steps, losses, advice } = newKeyPlan(cell)

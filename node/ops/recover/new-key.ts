@@ -15,6 +15,7 @@ import { exchangeOwner } from '../../files/folders/index.ts'
 import {
   certifiedName,
   openSurvived,
+  originOf,
   readSuperseded,
   resealSecrets,
   startGeneration,
@@ -59,6 +60,8 @@ export function takeNewKey(io: Io, isStolen: boolean): Promise<string[]> {
       await startGeneration({
         directory: stagedOf(cell),
         owner,
+        origin: originOf(stopped),
+        lookout: 'diagnosed',
         tree,
         committed: survived.committed.tree,
         cause: 'recover',

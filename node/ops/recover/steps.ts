@@ -1,4 +1,5 @@
 // Carries out the steps of a plan with the operations that the single commands use.
+import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { FROM_BACKUP, hintOf, phrase, suggest, type ActionTerms } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -73,11 +74,16 @@ export async function carryOut(work: Work, step: Step, isLast: boolean): Promise
     case 'generation':
       return keptIn([
         await keptBy(io, (quiet) =>
-          recoverCell(quiet, { yes: true, rm: step.revoke, stolen: request.stolen.map(({ peerId }) => peerId) }),
+          recoverCell(quiet, {
+            yes: true,
+            isDiagnosed: true,
+            rm: step.revoke,
+            stolen: request.stolen.map(({ peerId }) => peerId),
+          }),
         ),
       ])
     case 'restore':
-      return restore(io, step.file)
+      return restore(work, step.file)
     case 'set-aside':
       return setPlacesAside(io, (paths) => placeOf(paths, step.store).then((place) => [place]))
     case 'new-stores':
@@ -129,11 +135,14 @@ async function keptBy(io: Io, verb: (quiet: Io) => Promise<void>): Promise<strin
 }
 
 /** The notes and the exit code of the restore say what the backup lacks. */
-async function restore(io: Io, file: string): Promise<Outcome> {
+async function restore({ io, request }: Work, file: string): Promise<Outcome> {
   let kept: string[] = []
   const document = async (value: { kept: string[] }) => void ({ kept } = value)
   const quiet: Io = Object.create(io, { document: { value: document } })
-  await runRestore(quiet, file, { yes: true })
+  const stolen = request.stolen.map(({ peerId }) => peerId)
+  // The node of an empty directory is no member yet, so the diagnosis could not ask the cell.
+  const isDiagnosed = existsSync((await pathsOf(io)).genesis)
+  await runRestore(quiet, file, { yes: true, stolen, isSelfStolen: request.isSelfStolen, isDiagnosed })
   io.exitCode = quiet.exitCode
   return keptIn(kept)
 }

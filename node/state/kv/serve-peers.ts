@@ -1,4 +1,5 @@
 import * as dagCbor from '@ipld/dag-cbor'
+import { isUnconfirmed } from '../../../consensus/cell-state/index.ts'
 import { z } from 'zod'
 import { MAX_ADVANCED_REVISION, MAX_KEY_BYTES, parseRequest } from '../../../consensus/kv/index.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
@@ -12,6 +13,7 @@ import { names } from '../../files/names/index.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { Call as RouteCall, Handler } from '../../base/http/serve.ts'
+import { SHARED_KEYS } from './commands.ts'
 import { isOperation } from './check.ts'
 import type { LocalStore } from './local-store.ts'
 import { proveKey, readKeys, writeKeys } from './peer-routes.ts'
@@ -76,8 +78,13 @@ export function servePeers(node: NodeContext, store: LocalStore): Handler[] {
   return [
     servePeer(readKeys, answer),
     servePeer(writeKeys, answer),
-    servePeer(proveKey, ({ params }, { allow }) => {
+    servePeer(proveKey, ({ params }, { allow, cell }) => {
       requireRight(allow, [READ], resourceOf(params))
+      if (cell !== node.membership.self.cell && isUnconfirmed(node.cellState!.tree, SHARED_KEYS))
+        throw new CodedError(
+          'E_FORBIDDEN',
+          'its shared keys wait for `kairos share confirm` after a restore or a recovery',
+        )
       return prove(store.view, params, node.use(names).proveEntry)
     }),
   ]

@@ -114,8 +114,9 @@ export class Household {
   /** Has a restored node admit another one, also if its backup does not know that one. */
   async confirm(name: string, restored: string): Promise<void> {
     await eventually(`${restored} admits ${name}`, async () => {
-      await this.kairos(restored, 'share', 'confirm')
-      return (await this.dial(name, restored)) === ''
+      const isConnected = (await this.dial(name, restored)) === ''
+      const { code, stdout } = await this.kairos(restored, 'share', 'confirm', '--json')
+      return isConnected && code === 0 && JSON.parse(stdout).confirmed.length === 0
     })
   }
 

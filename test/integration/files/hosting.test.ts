@@ -152,6 +152,7 @@ describe('copies at another operator, while the chain is halted', () => {
     await mesh.end('beta')
     await did('beta', 'restore', backup, '--yes')
     await mesh.run('beta', SETTINGS)
+    await did('beta', 'share', 'confirm')
     await eventually('the copy is back', async () => {
       const { fault, state } = (await copyOf(cid))!
       return fault !== null && state === 'held'

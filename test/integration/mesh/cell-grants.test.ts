@@ -52,9 +52,10 @@ describe('grants and generations in a mesh of two operators', () => {
   })
 
   it('a stolen node that recovers on its own stops nobody, and whom it admits is refused once it is removed', async () => {
-    await mesh.end('three')
+    const full = ['alpha', 'two', 'three']
+    for (const name of full) await mesh.end(name)
     await did('three', 'cell', 'recover', '--yes')
-    await mesh.run('three')
+    for (const name of full) await mesh.run(name)
     await eventually('the cell has heard of it', async () =>
       (await mesh.stage.kairos('two', ['doctor', '--all'])).stdout.includes('three runs a later generation'),
     )

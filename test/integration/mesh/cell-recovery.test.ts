@@ -119,6 +119,7 @@ describe('a cell that has lost its majority', () => {
   })
 
   it('takes an old member back after cell rejoin, and grows with new ones', async () => {
+    await did('b', 'share', 'confirm')
     await did('c', 'cell', 'rejoin', '--yes')
     await cell.run('c')
     await rm(cell.stage.path('a'), { recursive: true })

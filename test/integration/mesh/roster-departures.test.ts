@@ -33,7 +33,9 @@ describe('a founder that has left its cell', function () {
   })
 
   it('is refused with an earlier copy of its directory, and its generation stops nobody', async () => {
+    await mesh.end('new')
     await mesh.did('copy', 'cell', 'recover', '--yes')
+    await mesh.run('new')
     await mesh.run('copy')
     for (const member of ['new', 'sensor'])
       await eventually(`${member} refuses it`, async () => (await mesh.dial('copy', member)).includes('E_MEMBER_LEFT'))

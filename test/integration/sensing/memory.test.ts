@@ -42,7 +42,7 @@ describe('a node with the source document’s configuration that is stopped and 
     const said = await stage.did('one', ['config', 'validate'], { env })
     expect(said).to.match(/becomingone.yaml: master.witness_interval is raised from 0.1 to 10/)
     expect(said).to.match(/emissary.tau_max is raised from 1 to 33/)
-    await stage.did('one', ['backup', '-o', stage.path('backup'), '--no-content'])
+    await stage.did('one', ['backup', '-o', stage.path('backup'), '--no-content', '--no-secrets'])
     await stage.did('copy', ['restore', stage.path('backup')])
     expect(await stage.did('copy', ['config', 'get', 'security.transport'])).to.equal('tls\n')
     expect(await stage.did('copy', ['config', 'get', 'memory.storage'])).not.to.include('seed-memory')

@@ -207,6 +207,12 @@ export class World {
     return this.#command(node, command, true, options)
   }
 
+  /** As `type`, while the machine reaches no other. Only then does a new generation begin beside members that run. */
+  typeOffline(node: Node, command: string, options?: CommandOptions): Promise<Answer> {
+    const others = this.nodes.filter((one) => one !== node).map(({ machine }) => machine)
+    return this.system.network.hide(node.machine, others, () => this.type(node, command, options))
+  }
+
   /** As `type`, for the command of a check, which a retold run leaves out. */
   ask(node: Node, command: string | string[], options?: CommandOptions): Promise<Answer> {
     return this.#command(node, command, false, options)

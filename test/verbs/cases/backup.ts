@@ -7,7 +7,7 @@ export const CASES: Cases = {
     async args(s) {
       const file = await s.saved('backup')
       s.node = s.name()
-      return [file]
+      return [file, '--try']
     },
     says: /^peer: /m,
     has: 'generation',

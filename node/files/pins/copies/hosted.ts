@@ -55,7 +55,7 @@ export function openingOfCopy(tree: Tree, subject: string, host: string): Openin
   return { kind: 'copy', name, stamp: copies.get(tree, name)?.created ?? 0 }
 }
 
-/** A copy from a backup may have been ended since, so its host gets nothing until the owner has confirmed it. */
+/** After a restore or a recovery, a copy may have been ended in the lost time, so its host gets nothing until the owner has confirmed it. */
 export function isHeldBack(tree: Tree, subject: string, host: string): boolean {
   return isUnconfirmed(tree, openingOfCopy(tree, subject, host))
 }

@@ -6,6 +6,7 @@ import {
   generationOf,
   hasRoster,
   isNodeUnconfirmed,
+  isOutsiderUnconfirmed,
   isRosterWhole,
   LEFT,
   memberByRaftId,
@@ -109,6 +110,10 @@ export class CellRoster implements OwnRoster {
 
   isUnconfirmed(peerId: string, certificate: Certificate | undefined): boolean {
     return isNodeUnconfirmed(this.#tree, this.origin, peerId, certificate)
+  }
+
+  isOutsiderUnconfirmed(peerId: string, cell: string): boolean {
+    return isOutsiderUnconfirmed(this.#tree, peerId, cell)
   }
 
   adopt(certificate: Certificate): void {

@@ -11,9 +11,9 @@ import { noteSuperseded } from './superseded.ts'
 
 const OVERRULED = 'overruled-generations'
 const MAX_OVERRULED = 16
-/** The commands that go on during a pause, because they keep the cell and the chain running, or shut a thief out. */
+/** The commands that go on during a pause, because they keep the cell and the chain running, shut a thief out, or let a member join. */
 const UPKEEP =
-  /^(certificate|member|roster|checkpoint|epoch|space|time|name-secret|secret|token-stolen|token-revoke|policy|folder-change|name-unpublish|voter|state)\b/
+  /^(certificate|member|roster|checkpoint|epoch|space|time|name-secret|secret|token-stolen|token-revoke|policy|folder-change|name-unpublish|share-confirm|voter|state)\b/
 
 export interface GenerationWatchInit extends CellServiceInit {
   machine: () => CellMachine

@@ -7,7 +7,8 @@ import { printable } from '../../../base/cli/text.ts'
 import { writeSleeps } from '../../membership/index.ts'
 import { departureOf, hasLeft } from '../members/departed.ts'
 import { setAside } from './directory-swap.ts'
-import { currentMembers } from '../members/membership-queries.ts'
+import { Lookout } from './lookout.ts'
+import { currentMembers, originOf } from '../members/membership-queries.ts'
 import { identifyGeneration } from '../members/succession.ts'
 import { planRecovery } from './recovery-plan.ts'
 import { nextStepsText, planText } from './recovery-text.ts'
@@ -22,6 +23,8 @@ export interface RecoverFlags {
   rm?: string[]
   /** The peer ids of those in `rm` that are stolen. */
   stolen?: string[]
+  /** Whether `kairos recover` has planned this, and so has already judged who runs. */
+  isDiagnosed?: true
 }
 
 /** `kairos cell recover` */
@@ -53,6 +56,9 @@ async function recoverFrom(io: Io, stopped: StoppedCell, survived: SurvivingStat
   if (mayHaveLeft(survived, stopped))
     throw hasLeft(stopped.self.cell, 'cannot continue that cell; recover it on a member, or restore a backup')
   const plan = await planRecovery(stopped, survived, rm)
+  const lookout = flags.isDiagnosed ? 'diagnosed' : await createLookout(io, stopped, survived)
+  // A dry run helps to choose among survivors, and nobody should be asked about a recovery that is then refused.
+  if (dryRun === undefined && lookout !== 'diagnosed') await lookout.requireSilence('recover')
   if (dryRun === true) return io.document(plan, () => planText(plan))
   // The question must not be asked without the plan, even under --quiet.
   if (io.flags.json === undefined && (yes === undefined || io.flags.quiet === undefined))
@@ -61,10 +67,26 @@ async function recoverFrom(io: Io, stopped: StoppedCell, survived: SurvivingStat
   io.signal.throwIfAborted()
   const revoke = plan.revoked.map(({ peerId }) => peerId)
   const source = { tree: survived.state.tree, committed: survived.committed.tree, beforeSwap: survived.close }
-  const { number, kept } = await startGeneration({ ...stopped, ...source, cause: 'recover', revoke, stolen })
+  const { number, kept } = await startGeneration({
+    ...stopped,
+    ...source,
+    origin: originOf(stopped),
+    lookout,
+    cause: 'recover',
+    revoke,
+    stolen,
+  })
   const document = { ...plan, generation: number, kept, warnings: planText(plan) }
   await io.document(document, () => printable(`cell ${plan.cell} is at generation ${number}; ${keptText(kept)}`))
   if (io.flags.json === undefined) advise(io, nextStepsText(plan, stopped.self.peerId))
+}
+
+async function createLookout(io: Io, stopped: StoppedCell, { state }: SurvivingState): Promise<Lookout> {
+  const lookout = new Lookout(stopped.genesis, io.signal, [stopped.self.peerId])
+  lookout.addMembers(state.tree)
+  lookout.addAddresses(stopped.bootstrap)
+  await lookout.addStored(stopped.data)
+  return lookout
 }
 
 /** `kairos cell rejoin` */

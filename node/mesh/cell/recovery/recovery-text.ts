@@ -16,6 +16,8 @@ export function planText(plan: RecoveryPlan): string {
       '  Changes that only the damaged Raft log had: none after a clean stop, and the last ones after a crash.',
     pinsHeldElsewhere > 0 && `  The content of ${counted(pinsHeldElsewhere, 'pin')} that only other members hold.`,
     '  Open tickets, which become void.',
+    'Held back until you confirm it:',
+    '  All that is public or shared, and the access of every other node.',
     leftBehind.length > 0 &&
       `Left behind: ${namesIn(leftBehind)}. They may have later work, or may have recovered the cell too.\n` +
         '  They could form a second cell, and you must then choose one history with `kairos recover`.',
@@ -29,6 +31,7 @@ export function nextStepsText({ cell, generation, leftBehind, revoked }: Recover
   const open = leftBehind.filter(({ peerId }) => !revoked.some((node) => node.peerId === peerId))
   const lines = [
     'Start this node with `kairos up` or `kairos run`, and add members with `kairos invite`.',
+    'Check `kairos share ls`, end what you had withdrawn without this node, and run `kairos share confirm`.',
     open.length > 0 && 'Revoke each old member that is lost for good with `kairos member rm NAME`.',
     open.length > 0 && 'To bring an old member back, run `cell rejoin` there before you start it.',
     'If the mesh has other operators, they must accept the new generation by a motion:',

@@ -39,6 +39,8 @@ export interface StoppedCell {
   /** The node's directory, and its own certificate. */
   readonly root: string
   readonly certificate: Certificate | undefined
+  /** The addresses that the node dials at its start. */
+  readonly bootstrap: readonly string[]
 }
 
 /**
@@ -56,7 +58,8 @@ export async function withStoppedCell<T>(
       hint: 'run it on that machine, without --api and KAIROS_API',
     })
   const given = resolvePaths({ path: flags.path, env })
-  const paths = applyConfiguredPaths(given, (await loadConfig({ path: given.config, env })).config)
+  const { config } = await loadConfig({ path: given.config, env })
+  const paths = applyConfiguredPaths(given, config)
   const { genesis, chain } = await requireMembership(paths)
   // The time is 0 because a node whose certificate has expired still has its state.
   const self = checkChain(genesis, chain, peerIdFromString(await peerIdOfKey(paths.key)), 0, ANY_ROOT)
@@ -79,6 +82,7 @@ export async function withStoppedCell<T>(
       genesis,
       root: paths.root,
       certificate: chain.at(-1),
+      bootstrap: config.network.bootstrap,
     })
   } finally {
     await lock.release()

@@ -24,6 +24,8 @@ export interface OwnRoster {
   adopt(certificate: Certificate): void
   /** Does the same at once. @throws {CodedError} E_NO_QUORUM */
   commit(certificate: Certificate): Promise<void>
-  /** Whether the cell was restored from a backup, and its owner has yet to confirm this node of it. */
+  /** Whether the cell was restored or recovered, and its owner has yet to confirm this node of it. */
   isUnconfirmed(peerId: string, certificate: Certificate | undefined): boolean
+  /** The same for a node of another cell. */
+  isOutsiderUnconfirmed(peerId: string, cell: string): boolean
 }

@@ -3,6 +3,7 @@ import { command, onNodes, suggest } from '../../../../protocols/shared/advice.t
 import { REFUSALS } from '../../../../protocols/admission/index.ts'
 import { diagnosed, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { holdsBack } from './held-nodes.ts'
 
 /** Nodes redial every 30 s, so an older refusal may come from a node that has stopped since. */
 const RECENT_MS = 75_000
@@ -21,10 +22,10 @@ export interface MemberRefusal {
   isKnown: boolean
 }
 
-type Parts = Pick<NodeContext, 'membership' | 'refusals'>
+type Parts = Pick<NodeContext, 'membership' | 'refusals' | 'network'>
 
 /** Lists the full nodes that this node has refused lately, and the members that have refused it. */
-export function listRefusals({ membership, refusals }: Parts): MemberRefusal[] {
+export function listRefusals({ membership, refusals, network }: Parts): MemberRefusal[] {
   const { verifier, self, inviter } = membership
   const findKnown = (peerId: string): { name: string; cell: string } | undefined => {
     const entry = verifier.roster?.entry(peerId)
@@ -33,7 +34,12 @@ export function listRefusals({ membership, refusals }: Parts): MemberRefusal[] {
     if (cell === undefined || membership.isRevoked(peerId, cell) || entry?.status === 'left') return undefined
     return { name: entry?.name || (membership.member(peerId)?.name ?? peerId), cell }
   }
-  const remote = refusals.ofThisNode(RECENT_MS).flatMap(({ peerId = '', code }): MemberRefusal[] => {
+  const holding = network.libp2p
+    .getPeers()
+    .map(String)
+    .filter((peerId) => holdsBack(network.status(peerId)?.heads, self.peerId))
+    .map((peerId) => ({ peerId, code: 'E_MEMBER_UNCONFIRMED' }))
+  const remote = [...refusals.ofThisNode(RECENT_MS), ...holding].flatMap(({ peerId = '', code }): MemberRefusal[] => {
     const known = findKnown(peerId)
     if (known === undefined || !/^E_(CERT_|MEMBER_)/.test(code) || !(code in REFUSALS)) return []
     const isRevoked = code === 'E_CERT_REVOKED' && (inviter ?? self.peerId) === self.peerId

@@ -70,6 +70,16 @@ export const network = {
   mend(from: End, to: End): void {
     remoteLink(from, to).mend()
   },
+  /** Nothing from `from` reaches the others while `work` runs. Earlier cuts stay. */
+  async hide<T>(from: End, others: End[], work: () => Promise<T>): Promise<T> {
+    const whole = others.map((to) => remoteLink(from, to)).filter(({ isCut }) => !isCut)
+    for (const link of whole) link.isCut = true
+    try {
+      return await work()
+    } finally {
+      for (const link of whole) link.isCut = false
+    }
+  },
   heal(): void {
     for (const link of links.values()) link.mend()
   },

@@ -153,7 +153,7 @@ export function createFeature(world: World): Feature {
           !world.members().some(({ peerId }) => peerId === node.peerId),
         run: (node) =>
           world.occupy([node], async () => {
-            await world.type(node, 'cell recover --yes')
+            await world.typeOffline(node, 'cell recover --yes')
             if (await world.start(node)) await delay(15_000)
             for (const other of fellows(node)) {
               const { rivals = [], members } = (await world.get(other, 'recovery'))?.cell ?? {}

@@ -49,10 +49,10 @@ export function createFeature(world: World): Feature {
     node.lacksState = String(lastResorts) === '--backup'
     if (actions.some(({ args }) => args[0] === '--lost' && args.includes(node.cell.name)))
       world.report('recover calls its own cell absent', `${node.id} was told: ${explain(answer)}`)
-    if (answer.code === null || done.some((kind) => ['generation', 'restore', 'new-key'].includes(kind)))
-      node.cell.isRecovered = true
+    const isTurnedBack = done.some((kind) => ['generation', 'restore', 'new-key'].includes(kind))
+    if (answer.code === null || isTurnedBack) node.cell.isRecovered = true
     if (done.includes('rejoin') && node.cell.isRecovered) world.ledger.yieldHistory(node)
-    await world.start(node)
+    if ((await world.start(node)) && isTurnedBack) await world.type(node, 'share confirm')
     if (flags.includes('--new-key')) await noteNewKey(node)
     if (commands === undefined) return answer
     if (done.length > 0 && commands.set(node, (commands.get(node) ?? 0) + 1).get(node)! > MAX_COMMANDS)
@@ -194,7 +194,11 @@ export function createFeature(world: World): Feature {
   async function restore(node: Node, backup: Backup, command: string, onSpawn?): Promise<Answer> {
     node.cell.isRecovered = node.cell.hadAccident = true
     node.lacksState = false
-    const answer = await world.type(node, `${command} ${backup.file} --yes`, { onSpawn })
+    const answer = await world[command === 'restore' ? 'typeOffline' : 'type'](
+      node,
+      `${command} ${backup.file} --yes`,
+      { onSpawn },
+    )
     if (answer.ok || answer.code === null) world.ledger.restore(backup, node)
     return answer
   }

@@ -11,8 +11,9 @@ export function createFeature(world: World): Feature {
   let departures = 0
 
   async function misuse(stolen: Node, id: string, role: string): Promise<void> {
-    await world.type(stolen, 'cell recover --yes')
+    await world.typeOffline(stolen, 'cell recover --yes')
     if (!(await world.start(stolen))) return
+    await world.type(stolen, 'share confirm')
     const invited = await world.type(stolen, `invite --role ${role} --timeout 20s`)
     if (!invited.ok) return
     const guest = Object.assign(world.addNode(id, stolen.cell, 'light'), { state: 'retired' as const })

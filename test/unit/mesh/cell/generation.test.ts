@@ -80,7 +80,14 @@ describe('a new generation of a cell', () => {
   describe('on disk', () => {
     let root: string
     let stopped: StoppedCell
-    const begin = () => startGeneration({ ...stopped, tree: after(...joins).tree, cause: 'recover' })
+    const begin = () =>
+      startGeneration({
+        ...stopped,
+        tree: after(...joins).tree,
+        origin: { cell: 'home', founders: [] },
+        lookout: 'diagnosed',
+        cause: 'recover',
+      })
     const stored = async () => {
       const { state, close } = (await openSurvived(stopped))!
       const number = generationOf(state.tree)?.number

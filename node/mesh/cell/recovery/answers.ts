@@ -2,9 +2,9 @@ import type { ConnectionEncrypter } from '@libp2p/interface'
 import { tcp } from '@libp2p/tcp'
 import { webSockets } from '@libp2p/websockets'
 import { createLibp2p } from 'libp2p'
-import type { AdmissionHost } from '../../../protocols/admission/index.ts'
-import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { encrypterOf, isRelayed, parsedAddress, patchedYamux, withoutPeer } from '../../mesh/network/index.ts'
+import type { AdmissionHost } from '../../../../protocols/admission/index.ts'
+import { anySignal } from '../../../../protocols/shared/any-signal.ts'
+import { encrypterOf, isRelayed, parsedAddress, patchedYamux, withoutPeer } from '../../network/index.ts'
 
 const DIAL_TIMEOUT_MS = 10_000
 
