@@ -41,7 +41,7 @@ describe('a cell whose time is turned back', function () {
     await mesh.join('phone', 'desk', '--role', 'light')
     await mesh.join('friend', 'desk', '--cell', 'friend', '--rights', 'issue')
     await mesh.admit('friend', 'desk')
-    await mesh.join('guest', 'desk', '--cell', 'guest', '--role', 'light')
+    await mesh.join('guest', 'desk', '--cell', 'guest', '--rights', 'issue')
     site = await add('laptop', 'my site', '--pin')
     await mesh.did('laptop', 'pin', 'add', site, '--public', '--name', 'site', '--wait')
     first = await add('laptop', 'first report', '--pin')
@@ -131,25 +131,26 @@ describe('a cell whose time is turned back', function () {
       .to.include('cell guest')
       .and.not.include('cell friend')
 
-    const price = ['kv', 'get', 'shared/price', '--cell', 'desk']
+    const { cell } = await mesh.json('laptop', 'id')
+    const price = ['kv', 'get', 'shared/price', '--cell', cell]
     expect(await fails('friend', ...price)).to.match(/share\s+confirm/)
     await mesh.did('laptop', 'share', 'confirm', 'keys')
     await mesh.succeeds('friend', ...price)
 
     const kept = await add('friend', 'keep this', '--pin')
     const hostedBytes = async () => (await mesh.json('laptop', 'host', 'ls')).guests[0].usedBytes
-    await mesh.kairos('friend', 'pin', 'add', kept, '--with', 'desk')
+    await mesh.kairos('friend', 'pin', 'add', kept, '--with', cell)
     await eventually('the tenant is told', async () =>
       /has\s+not\s+confirmed/.test((await mesh.kairos('friend', 'pin', 'status', kept)).stdout),
     )
     expect(await hostedBytes()).to.equal(0)
 
     await mesh.did('laptop', 'name', 'set', 'report', await add('laptop', 'third report', '--pin'))
-    for (const what of ['@desk/report', first]) await fails('friend', 'cat', what)
+    for (const what of [`@${cell}/report`, first]) await fails('friend', 'cat', what)
     await mesh.did('laptop', 'share', 'confirm')
     expect(await listWaiting()).to.deep.equal([])
     await mesh.succeeds('friend', 'cat', first)
-    await mesh.succeeds('friend', 'pin', 'add', kept, '--with', 'desk', '--wait')
+    await mesh.succeeds('friend', 'pin', 'add', kept, '--with', cell, '--wait')
     await mesh.connect('guest', 'laptop')
     await mesh.succeeds('guest', 'cat', open)
   })
