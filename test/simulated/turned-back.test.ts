@@ -7,6 +7,16 @@ import { WAYS_BACK } from '../helpers/cell/ways-back.ts'
 import { eventually } from '../helpers/processes.ts'
 
 const NODES = ['desk', 'laptop', 'nas', 'phone', 'friend', 'guest']
+const HELD = [
+  'node nas',
+  'node phone',
+  'cell friend',
+  'public site',
+  'name report',
+  'keys shared/*',
+  'hosting friend',
+  'hosting mesh',
+]
 
 describe('a cell whose time is turned back', function () {
   this.timeout(600_000)
@@ -78,10 +88,7 @@ describe('a cell whose time is turned back', function () {
       const { stdout, stderr } = await take(way)
       expect(stdout + stderr).to.match(/share\s+confirm/)
       await mesh.run('laptop')
-      expect(await listWaiting()).to.include.members([
-        ...['node nas', 'node phone', 'cell friend', 'public site', 'name report'],
-        ...['keys shared/*', 'hosting friend', 'hosting mesh'],
-      ])
+      expect(await listWaiting()).to.include.members(HELD)
       expect((await listShares()).filter(({ end, isUnconfirmed }) => end !== null && !isUnconfirmed)).to.deep.equal([])
       expect((await mesh.json('laptop', 'pin', 'ls')).pins.filter((pin) => pin.public)).to.deep.equal([])
       await mesh.run('phone')

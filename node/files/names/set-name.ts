@@ -8,7 +8,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
-import { parseAudience, shareOf } from '../../mesh/shares/index.ts'
+import { parseAudience, shares } from '../../mesh/shares/index.ts'
 import { isLeaf } from '../content/index.ts'
 import {
   agreedNames,
@@ -110,7 +110,8 @@ export async function moveName(
     if ((newestOfSet(cell.tree, name) ?? null) !== was || !isExpected) throw nameChanged(names, name, seesAdded)
   }
   vet()
-  const before = shareOf(cell.tree, KIND, name)?.audience ?? []
+  // An unconfirmed share counts too, because its readers get this version once it is confirmed.
+  const before = shares.get(cell.tree, `${KIND}/${name}`)?.audience ?? []
   // A share that has outlived an earlier name of this text must not pass to the new one.
   const audience = given ?? (was === null && before.length > 0 ? [] : undefined)
   await checkFollowers(node, caller, [[name, cid]], signal)
@@ -357,7 +358,7 @@ export async function checkFollowers(
   const cell = node.cellState!
   await requireModelRights(node, caller, changes, signal)
   // Whoever moves a shared name shares the new content.
-  if (changes.some(([name]) => shareOf(cell.tree, KIND, name) !== undefined))
+  if (changes.some(([name]) => shares.get(cell.tree, `${KIND}/${name}`) !== undefined))
     demand(caller, 'share.write', ALL_RESOURCES)
   if (mayAccess(caller, 'pin.public', ALL_RESOURCES)) return
   for (const [name, cid] of changes)

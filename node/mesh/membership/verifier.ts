@@ -6,7 +6,6 @@ import {
   brokenBy,
   founderOf,
   meshIdOf,
-  refuse,
   type Certificate,
   type Genesis,
   type Hello,
