@@ -210,6 +210,7 @@ describe('backup and restore', () => {
     await writeFile(stage.path('half', 'restore.plan'), JSON.stringify(['db', ...targets]))
     running = await stage.run('half')
     expect(await stage.did('half', ['cat', '@site'])).to.equal(TEXT)
+    await running.stop()
 
     await cp(stage.path('one'), stage.path('blocked'), { recursive: true })
     await rm(stage.path('blocked', 'blocks'), { recursive: true })

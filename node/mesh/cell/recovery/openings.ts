@@ -12,11 +12,11 @@ export async function listAllOpenings(tree: () => Tree, origin: Origin): Promise
 }
 
 /** Marks every opening of a state as unconfirmed, except the node `self` that continues the cell. */
-export async function holdBackAll(tree: Tree, origin: Origin, self: string): Promise<Tree> {
+export async function holdBackAll(tree: Tree, origin: Origin, self: string, now = machineTime()): Promise<Tree> {
   const openings = await listAllOpenings(() => tree, origin)
   const { index, time } = stateOf(tree).applied
   const draft = new Draft(tree, index, time)
-  const isHeld = holdBack(draft, openings, machineTime(), self)
+  const isHeld = holdBack(draft, openings, now, self)
   assertInvariant(isHeld, 'a new generation would give access that nobody has confirmed')
   return draft.tree
 }
