@@ -13,6 +13,7 @@ import { clocks } from './sensing/clocks/feature.ts'
 import { cluster } from './files/cluster/feature.ts'
 import { coherence } from './sensing/coherence/feature.ts'
 import { content } from './files/content/feature.ts'
+import { departures } from './mesh/departures/feature.ts'
 import { etcd } from './state/etcd/feature.ts'
 import { folderHome } from './files/folders/home/feature.ts'
 import { folders } from './files/folders/feature.ts'
@@ -87,6 +88,7 @@ export const CORE: readonly Feature[] = [
   network,
   calls,
   cell,
+  departures,
   query,
   content,
   pins,

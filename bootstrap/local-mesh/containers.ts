@@ -67,7 +67,7 @@ export async function prepareGuestVolumes(nodes: PlacedNode[], options: PrepareO
     await prepareGuests([issuer, guest], options).catch((error: unknown) => {
       if (isNew) throw error
       say(`${guest.name} stays out: ${messageOf(error)}`)
-      say(`  kairos member rm ${guest.name} on ${issuer.name}, if it was a member; then start the mesh again`)
+      say(`  kairos member rm ${guest.name} --lost on ${issuer.name}, if it was a member; then start the mesh again`)
     })
   }
 }

@@ -135,7 +135,7 @@ describe('a cell of three containers whose clients write and read all the time',
     await open()
     const out = await follower()
     await cell.end(out)
-    await cell.kairos(cell.running[0]!, 'members', 'rm', cell.peerId(out))
+    await cell.kairos(cell.running[0]!, 'members', 'rm', cell.peerId(out), '--lost')
     const disk = await cell.addOnSmallDisk('d', cell.running[0]!)
     await cell.voters(3)
     await disk.fill()
@@ -165,7 +165,7 @@ describe('a cell of three containers whose clients write and read all the time',
     const lost = await follower()
     await cell.end(lost, 'SIGKILL')
     const [issuer] = cell.running
-    await cell.kairos(issuer!, 'members', 'rm', cell.peerId(lost))
+    await cell.kairos(issuer!, 'members', 'rm', cell.peerId(lost), '--lost')
     await cell.add('d', issuer)
     await isSound()
   })

@@ -41,7 +41,10 @@ describe('the chain of one operator', () => {
   })
 
   const remove = (name) =>
-    eventually('it is removed', async () => (await mesh.stage.kairos('two', ['members', 'rm', name])).code === 0)
+    eventually(
+      'it is removed',
+      async () => (await mesh.stage.kairos('two', ['members', 'rm', name, '--lost'])).code === 0,
+    )
 
   it('continues when the cell removes its only validator, which was killed', async () => {
     await mesh.kill('one')

@@ -251,7 +251,7 @@ describe('a phone behind a router', function () {
     await see('This folder is no longer shared with this phone.')
     await writeFile(join(home.directory, 'notes.txt'), 'A secret for the others.')
     await see('24 B', others.at(-1)!.page)
-    await home.desk.did(['member', 'rm', name])
+    await home.desk.did(['member', 'rm', name, '--lost'])
     await page.reload()
     await see('This phone is no longer a member.')
     await picture('removed')

@@ -122,7 +122,12 @@ describe('notifications in Firefox', () => {
     await home.did(['channel', 'send', name, 'Dinner is ready.'])
     await until(SHOWN, 'Dinner is ready.')
     await writeFile(join(PICTURES, 'push-firefox-phone.png'), await firefox('picture'), 'base64')
-    await home.did(['peer', 'rm', await firefox('evaluate', `document.querySelector('dialog code').textContent`)])
+    await home.did([
+      'peer',
+      'rm',
+      await firefox('evaluate', `document.querySelector('dialog code').textContent`),
+      '--lost',
+    ])
     await eventually('the channel is gone', async () => (await home.api('channels')).channels.length === 0)
   })
 })

@@ -90,7 +90,7 @@ describe('a browser and a hidden node', () => {
       await server.cable.lose(0)
 
       const { name } = await browserAt(home)
-      await eventually('it is removed', async () => (await server.kairos(['peer', 'rm', name])).code === 0)
+      await eventually('it is removed', async () => (await server.kairos(['peer', 'rm', name, '--lost'])).code === 0)
       await eventually('it is cut off', async () => (await metric(home, 'connections_entries')) === 0)
       await page.locator('light-panel').getByText('connected to 0 nodes').waitFor()
     }))
@@ -177,7 +177,7 @@ describe('a phone and a hidden node', () => {
 
       const { name, link } = (await desk.api('peers')).peers.find(({ role }) => role === 'light')
       expect(link).to.equal('punched')
-      await desk.did(['peer', 'rm', name])
+      await desk.did(['peer', 'rm', name, '--lost'])
       await eventually('it is cut off', async () => (await metric(desk, 'connections_entries')) === 0)
     }))
 })

@@ -37,7 +37,7 @@ export async function churn(world: World): Promise<void> {
 export async function revokeMany(world: World): Promise<void> {
   const names: string[] = []
   while (names.length < 7) names.push(await admit(world, 'light', 'alpha'))
-  for (const name of names) await world.did('alpha', 'member', 'rm', name)
+  for (const name of names) await world.did('alpha', 'member', 'rm', name, '--lost')
   world.revoked.push(names[0])
 }
 

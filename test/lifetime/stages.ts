@@ -50,7 +50,7 @@ export async function replace(world: World, role: Role): Promise<void> {
   world.awake.delete(old)
   world.nodes.delete(old)
   world.mesh.forget(old)
-  await settles(`${old} is removed`, () => world.did(cell, 'member', 'rm', peerId))
+  await settles(`${old} is removed`, () => world.did(cell, 'member', 'rm', peerId, '--lost'))
 }
 
 /** Time passes in steps that raise no doubt, and each step gets an epoch. */

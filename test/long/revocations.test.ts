@@ -47,7 +47,7 @@ describe('a cell that revokes more nodes than the chain lists', () => {
     await mesh.run('alpha', SILENT)
     await mesh.join('lost', 'alpha', 'light')
     await revokeOthers(300)
-    const { peerId } = await mesh.stage.json('alpha', ['peer', 'rm', 'lost'])
+    const { peerId } = await mesh.stage.json('alpha', ['peer', 'rm', 'lost', '--lost'])
     await revokeOthers(MAX_REVOKED)
     await mesh.run('beta', SILENT)
     await eventually('beta lacks revocations', () => nodes.beta.membership.revocations.gaps().length > 0, 400_000)

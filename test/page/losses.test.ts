@@ -115,7 +115,9 @@ describe('the page where something could be lost', () => {
     await sees('Its copies are moving')
     await looking.confirm(button('Remove…'))
     await sees('It was not removed.')
-    await button('Close').click()
+    await sees('cannot know whether it has')
+    await looking.confirm(button('It is lost for good…'))
+    await eventually('it is removed', async () => !(await did('members')).includes('two'))
   })
 
   it('asks before a reload while a session is not kept', async () => {

@@ -32,7 +32,7 @@ describe('the chain of one operator, through three accidents in a row', function
     const { problem } = await untilState(mesh, 'two', 'halted')
     expect(problem!.hint).to.include('`kairos recover` finds the way out')
     expect((await mesh.stage.kairos('two', ['status'])).code).to.equal(5)
-    await did('two', 'members', 'rm', 'one')
+    await did('two', 'members', 'rm', 'one', '--lost')
     await untilRecovered(mesh, 1, ['two', 'three', 'lamp'])
   })
 

@@ -148,11 +148,10 @@ describe('content that was added', function () {
     await addWhileAway('desk', 'nas')
   })
 
-  it('keeps the member with its only copy from being removed, unless that is lost', async () => {
-    await add('nas', 'only', 'only here', '--rmin', '1', '--rmax', '1', '--wait')
-    const { stderr } = await mesh.kairos('desk', 'member', 'rm', 'nas')
-    expect(stderr).to.include('E_MEMBER_ONLY_COPY').and.include('only').and.include('--lost')
-    await mesh.succeeds('desk', 'member', 'rm', 'nas', '--lost')
+  it('is moved off the running member that has its only copy, before that is removed', async () => {
+    const cid = await add('nas', 'only', 'only here', '--rmin', '1', '--rmax', '1', '--wait')
+    await mesh.did('desk', 'member', 'rm', 'nas')
+    expect(await cat('desk', cid)).to.equal('only here')
   })
 
   it('is pinned by a name that was imported', async () => {

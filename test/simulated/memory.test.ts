@@ -41,7 +41,7 @@ describe('memory', function () {
     await says('one', 'witness ls', /^old .*whole/m)
     await says('one', 'journal ls --peer old --json', /meter/)
     await mesh().end('old')
-    await did('one', 'member rm old')
+    await did('one', 'member rm old --lost')
     await mesh().join('site', 'one', '--role', 'light', '--allow', 'all')
     await recalls('site', taken, 'old')
     assert.match((await ran('site', `memory ${taken.time} --peer nobody`)).stderr, /E_MEMBER_UNKNOWN/)

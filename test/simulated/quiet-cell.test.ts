@@ -106,7 +106,7 @@ describe('a quiet cell of three nodes', function () {
     expect(await print(leader, 'alerts')).to.include(`member-down/${frozen}`)
     await eventually('the pin is repaired', async () => (await holds(leader)) && (await holds(other)))
     await cell.kill(frozen)
-    await did(leader, 'member', 'rm', frozen)
+    await did(leader, 'member', 'rm', frozen, '--lost')
     await cell.voters(2)
     await untilQuiet()
   })

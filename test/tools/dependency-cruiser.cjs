@@ -30,7 +30,7 @@ const ASSEMBLIES = '^node/app/(start|library|page/browser)/'
 /** The folders of the features in `CORE`, and what starts them (docs/internals/architecture.md, "The core"). */
 const CORE = [
   'base/[^/]+',
-  'mesh/(calls|cell|chain|membership|network|shares|time|time-api)',
+  'mesh/(calls|cell|chain|departures|membership|network|shares|time|time-api)',
   'files/(content|names|pins|read|shared-content|trees)',
   'sensing/(clocks|coherence|inputs|phase|signals)',
   'records/(journal|witness)',

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path'
 import type { NodeCell } from '../../mesh/cell/service.ts'
 import type { NodeChain } from '../../mesh/chain/service.ts'
+import { departures } from '../../mesh/departures/feature.ts'
 import { readTicketCheckpoint } from '../../mesh/membership/files.ts'
 import { LOW_POWER_TICK_MS } from '../../base/config/power.ts'
 import { ROLES } from '../../base/host/roles.ts'
@@ -51,6 +52,7 @@ export async function startCell(runtime: Runtime, services: Stored & Connected):
       judge: services.judge,
       onRecord: services.onCellRecord,
       chain: () => late.chain,
+      guard: () => runtime.features.load(departures),
       onSuperseded: (error) => void runtime.started.promise.then(() => runtime.stop(error)),
       onFatal: runtime.fatal,
     })

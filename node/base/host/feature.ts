@@ -10,6 +10,7 @@ import type { Config } from '../config/schema.ts'
 import type { Admit } from '../http/caller.ts'
 import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
 import type { ListOpenings, Shared } from './audience.ts'
+import type { Departure } from './departure.ts'
 import type { ErrorTable } from './error-kinds.ts'
 import type { EventRight } from './events.ts'
 import type { Finding } from './findings.ts'
@@ -110,8 +111,8 @@ export interface Feature<Provided = unknown> {
   beforeOpen?(root: string): Promise<unknown>
   /** Returns an authenticator that every role runs, also before the feature is loaded. */
   authenticator?(load: () => Promise<Provided>): Admit
-  /** Refuses the removal of a member by throwing. It is not called for a member that is lost or stolen. */
-  beforeRemoval?(node: NodeContext, peerId: string, signal: AbortSignal): Promise<void>
+  /** What the feature hands in, and what it loses, when a node leaves, is removed or is replaced. */
+  departure?: Departure
   /** Lists what the feature lets other cells read, for `kairos share ls`. It is called on a full node, and should start nothing. */
   shared?(node: NodeContext): Promise<Iterable<Shared>>
   /** Protects what a thief could read. It is called on the node that has removed a member as stolen. */

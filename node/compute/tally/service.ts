@@ -3,6 +3,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
+import type { Trusteeship } from './feature.ts'
 import * as peerRoutes from './peer-routes.ts'
 import { addToTally, closeTally, listTallies, openTally } from './routes.ts'
 import { documentOf, Tallies } from './tallies.ts'
@@ -18,15 +19,23 @@ function serveStep<S extends Step>(trustee: Steps, step: S): Handler {
   )
 }
 
-export function create(node: NodeContext): RunningFeature {
+export function create(node: NodeContext): RunningFeature<Trusteeship> {
   const tallies = new Tallies(node)
   const { trustee } = tallies
   const list = () => [...trustee.all.values()].filter(({ shares }) => shares !== null).map(documentOf)
-  const open = (): number => list().filter(({ state }) => state !== 'closed').length
+  const listOpen = (): string[] => list().flatMap(({ name, state }) => (state === 'closed' ? [] : name))
+  const open = (): number => listOpen().length
   const gauge = node.metrics.gauge('kairos_tally_open_entries', 'Open tallies of which this node is a trustee')
   node.metrics.beforeScrape(() => gauge.set(open()))
   return {
     start: () => trustee.load(),
+    provides: {
+      listLosses: () =>
+        listOpen().map((name) => ({
+          message: `the tally ${name} cannot be closed without ${node.membership.self.name}`,
+          remedy: `have its opener run \`kairos tally close ${name}\``,
+        })),
+    },
     handlers: [
       serve(openTally, ({ params, signal }) => tallies.open(params, signal)),
       serve(addToTally, ({ params, signal }) => tallies.add(params, signal)),

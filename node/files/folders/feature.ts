@@ -1,10 +1,10 @@
-import { defineFeature } from '../../base/host/feature.ts'
+import { defineFeature, type Feature } from '../../base/host/feature.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import type { FolderSharing } from './device/service.ts'
 import { ERRORS } from './errors.ts'
 
 /** Encrypted folders that sync between devices and have copies at other operators. This is the device's side. */
-export const folders = defineFeature<FolderSharing>({
+export const folders: Feature<FolderSharing> = defineFeature<FolderSharing>({
   name: 'folders',
   needs: ['folder-home', 'hosting'],
   roles: ['full', 'light'],
@@ -17,6 +17,10 @@ export const folders = defineFeature<FolderSharing>({
   onDemand: {
     paths: ['/api/v1/folders', '/api/v1/folder-'],
     isNeeded: (node) => hasStoredState(node, 'folder-devices'),
+  },
+  departure: {
+    mayHold: { what: 'changes of folders that it has not sent', need: ['folder.sync'] },
+    handIn: async (node, { signal }) => node.ifRunning(folders)?.handIn(signal) ?? [],
   },
   service: () => import('./device/service.ts'),
 })

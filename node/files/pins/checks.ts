@@ -59,7 +59,7 @@ function adviseOnLoss(tree: Tree | undefined, cid: string): Advice {
 }
 
 function adviseOnSleeper(name: string): Advice {
-  return suggest`wake ${name}, which may have the last copy, or run ${command('member rm', [name], { if: 'lost' })} if it is lost for good`
+  return suggest`wake ${name}, which may have the last copy, or run ${command('member rm', [name, '--lost'], { if: 'lost' })} if it is lost for good`
 }
 
 function failed({ failed: { count, first } }: PinHealth, tree: Tree | undefined): Finding {

@@ -21,7 +21,11 @@ export const pins = defineFeature({
   events: ['pin'],
   eventRights: { pin: { action: 'pin.read' } },
   queries: QUERIES,
-  beforeRemoval: async (...asked) => (await import('./copies/only-copies.ts')).requireOtherCopies(...asked),
+  departure: {
+    mayHold: { what: 'content that the cell lacks', roles: ['full', 'light', 'witness'], need: PIN_WRITERS },
+    handIn: async (...asked) => (await import('./copies/own-content.ts')).handInContent(...asked),
+    takeOver: async (...asked) => (await import('./copies/only-copies.ts')).moveOnlyCopies(...asked),
+  },
   service: () => import('./handlers.ts'),
   limits: {
     actions: { 'pin.read': {}, 'pin.own': {}, 'pin.write': { allowedBy: PIN_WRITERS } },

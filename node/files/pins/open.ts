@@ -94,6 +94,8 @@ export interface PinService extends Service {
   doneSignal?(cid: string): AbortSignal | undefined
   /** On a full node, has its copies moved elsewhere, then leaves. @see drainAndLeave */
   drain?(how: Drain, signal: AbortSignal): AsyncIterable<number>
+  /** On a light node, lists the pins that it has asked for, and of which no holder has shown a whole copy. */
+  listAwaited?(): AsyncIterable<string>
   /** Collects garbage, but nothing that is to be pinned here. @throws {CodedError} E_NO_QUORUM */
   gc(signal: AbortSignal): AsyncIterable<GcRow>
   /** Makes challenges for the one copy of a pin that another node is to have. */
@@ -303,6 +305,7 @@ function lightClientPins(init: PinsInit): RolePins {
   }
   const service = serviceOf(init, own, { operations, placement })
   return Object.assign(service, {
+    listAwaited: () => handovers.awaited(),
     health: async () => ({ ...(await own.health()), withheld: guard.withheld }),
     stop() {
       handovers.stop()

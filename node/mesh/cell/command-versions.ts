@@ -165,7 +165,7 @@ export class CommandVersions {
         ? `may not know the command ${type}: it has not reported which version of the cell's commands it supports`
         : `does not know the command ${type} yet: it knows version ${known} of the cell's commands, not ${version}`
     return new CodedError('E_MEMBER_OUTDATED', `${names[0]} ${why}`, {
-      hint: `start ${names.join(', ')} with this release and try again; \`kairos member rm NAME\` removes a member that is gone for good`,
+      hint: `start ${names.join(', ')} with this release and try again; \`kairos member rm NAME --lost\` removes a member that is gone for good`,
     })
   }
 }

@@ -90,10 +90,8 @@ async function remove(
   { peer, reason, lost, stolen }: ParamsOf<typeof routes.removeMember>,
   signal: AbortSignal,
 ) {
-  const check = async (peerId: string): Promise<void> => {
-    for (const feature of lost || stolen ? [] : allFeatures()) await feature.beforeRemoval?.(node, peerId, signal)
-  }
-  const removal = await node.operations.cell.remove(peer, reason, stolen, check)
+  const parting = stolen ? 'stolen' : lost ? 'lost' : 'removed'
+  const removal = await node.operations.cell.remove(peer, reason, parting, signal)
   const advice: string[] = []
   try {
     for (const feature of allFeatures()) {

@@ -6,6 +6,7 @@ import type { CellRecord, Membership } from '../membership/index.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { NodeLog } from '../../base/telemetry/log.ts'
 import type { Scheduled } from '../../base/host/task.ts'
+import type { DepartureGuard } from './types.ts'
 
 /** What a member's removal needs of the chain. */
 interface ChainPort {
@@ -40,6 +41,8 @@ export interface CellServiceInit extends Scheduled {
   onRecord: (record: CellRecord) => void
   /** Returns the chain, which starts after the cell. */
   chain: () => ChainPort | undefined
+  /** Returns the guard of departures, which is loaded on demand. */
+  guard: () => Promise<DepartureGuard>
   /** Called when this node has recorded that the cell was recovered without it. The node must stop. */
   onSuperseded: (error: unknown) => void
   /** Called when the disk fails or the state diverges. The node must stop. */

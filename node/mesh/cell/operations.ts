@@ -11,7 +11,7 @@ import { listOwnRoster } from './members/own-roster.ts'
 import { voterLimitSet } from './members/voter-limit.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
-type CellParts = Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop' | 'ifRunning'> &
+type CellParts = Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop'> &
   Partial<Pick<Parts, 'cellState'>>
 type Names = (peerId: string) => string
 
@@ -27,17 +27,16 @@ export function createCellOperations(parts: CellParts): CellOperations {
     proveMember: (...asked) => proveMember(parts.cellState, ...asked),
     status: () => documentOf(cell(), nameOf),
     members: async ({ stale }) => listMembers(cell(), parts, stale),
-    async remove(member, reason, isStolen, check) {
+    async remove(member, reason, parting, signal) {
       const peerId = await find(cell(), parts, member)
       if (peerId === parts.membership.self.peerId) throw itself()
-      await check?.(peerId)
       const name = cell().status.leftBehind.find((node) => node.peerId === peerId)?.name ?? nameOf(peerId)
       const text = formatDeparture({
-        reason: isStolen ? 'stolen' : reason === 'lost' ? reason : 'removed',
+        reason: parting === 'stolen' ? parting : reason === 'lost' ? reason : 'removed',
         note: reason,
       })
-      await (isStolen ? cell().remove(peerId, text, 'stolen') : cell().remove(peerId, text))
-      return { peerId, name, reason }
+      const givenUp = await cell().remove(peerId, text, parting, { signal })
+      return { peerId, name, reason, ...(givenUp.length > 0 && { givenUp }) }
     },
     async grant(member) {
       const peerId = await find(cell(), parts, member)

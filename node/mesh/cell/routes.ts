@@ -20,11 +20,14 @@ import { voterCount } from './members/voter-limit.ts'
 const removal = z.strictObject({
   peer,
   reason: lineOfText(256).default('removed by its operator').describe('Kept with the removal'),
-  lost: z.boolean().exactOptional().describe('Remove it even if it has the only copy of a pin, which is then lost'),
+  lost: z
+    .boolean()
+    .exactOptional()
+    .describe('Remove it even if it cannot be asked, or has data that it cannot hand in'),
   stolen: z
     .boolean()
     .exactOptional()
-    .describe('Also end the capability tokens that the node issued, and remove it even if the chain or a pin needs it'),
+    .describe('Remove it without asking it anything, even if the chain needs it or data is lost'),
 })
 
 export const MAX_OTHERS = 100
@@ -56,7 +59,7 @@ export const removeMember = defineRoute({
   method: 'POST',
   path: '/api/v1/members/rm',
   policy: 'admin',
-  waitsFor: 'the cell and the chain to let the member go',
+  waitsFor: 'the member to hand in its data, and the cell and the chain to let it go',
   summary: 'Removes a member and permanently revokes its certificate.',
   params: removal,
   answers: { document: removalDocument },
@@ -66,7 +69,7 @@ export const removePeer = defineRoute({
   method: 'POST',
   path: '/api/v1/peers/rm',
   policy: 'admin',
-  waitsFor: 'the cell to agree',
+  waitsFor: 'the node to hand in its data, and the cell to agree',
   summary: 'Permanently revokes the certificate of any node of this node’s cell.',
   params: removal,
   answers: { document: removalDocument },

@@ -114,9 +114,11 @@ export const grantDocument = member
   })
   .meta({ id: 'GrantDocument' })
 export type GrantDocument = z.output<typeof grantDocument>
+const givenUp = z.array(z.string()).exactOptional().describe('The data that was given up with `lost`')
 export const removalDocument = member
   .extend({
     reason: z.string(),
+    givenUp,
     advice: z.array(z.string()).exactOptional().describe('What is left to do about a stolen member'),
   })
   .meta({ id: 'RemovalDocument' })
@@ -142,6 +144,7 @@ export const snapshotDocument = z.object({ index: count, root: z.string() }).met
 
 export const leaveOptions = z.strictObject({
   drain: z.boolean().default(true).describe('Wait until no copy is left here'),
+  lost: z.boolean().exactOptional().describe('Give up the data that cannot be handed in'),
   drainTimeoutMs: z
     .number()
     .int()
@@ -156,7 +159,7 @@ export const leaveRow = z
     z.object({ copiesLeft: count }),
     z.object({
       left: z.string().describe('The cell; present in the last row'),
-      keepsJournals: z.boolean().exactOptional().describe('No member could take the earlier journals of this node'),
+      givenUp,
     }),
   ])
   .meta({ id: 'LeaveRow' })

@@ -126,10 +126,12 @@ export function sleepsText({ name, sleeps, voters }: SleepsDocument): string {
   return printable(marked) + (voters === 2 ? warning : '')
 }
 
-export function removalText({ peerId, name, advice = [] }: RemovalDocument): string {
+export function removalText({ peerId, name, givenUp, advice = [] }: RemovalDocument): string {
   const removed = `removed ${name === peerId ? peerId : `${name} (${peerId})`}; its key can no longer connect`
-  return [removed, ...advice].map((line) => printable(line)).join('\n')
+  return [removed, ...givenUpLines(givenUp), ...advice].map((line) => printable(line)).join('\n')
 }
+
+export const givenUpLines = (givenUp: readonly string[] = []): string[] => givenUp.map((loss) => `given up: ${loss}`)
 
 export function grantText({ name }: GrantDocument): string {
   return printable(`${name} has the right issue and may invite`)

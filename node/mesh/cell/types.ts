@@ -17,17 +17,48 @@ import type {
 } from './schemas.ts'
 
 /**
- * Decides whether a removal waits until the chain can do without the member. A `stolen` member goes in any case, one
- * that is `removed` stays while it runs and the chain would halt without it, and one that is `replaced` while it is needed.
+ * Decides what a removal waits for. A `stolen` member goes in any case, and is asked nothing. One that is `removed` stays
+ * while data would be lost, or while it runs and the chain would halt without it. One that is `lost` gives up the data
+ * that cannot be handed in. One that is `replaced` has handed in to its successor, and stays while the chain needs it.
  */
-export type Parting = 'stolen' | 'removed' | 'replaced'
+export type Parting = 'stolen' | 'lost' | 'removed' | 'replaced'
 
 /** What the caller of a removal does between its steps. If one of them throws, the removal stops there. */
 export interface RemovalHooks {
+  /** Ends the wait for the node's data. */
+  signal: AbortSignal
   /** Runs after the wait for the chain, while the member still has its vote. */
-  confirm(): Promise<void>
+  confirm?(): Promise<void>
   /** Runs when the member can commit nothing more, but can still connect. */
-  settle(): Promise<void>
+  settle?(): Promise<void>
+}
+
+export interface Terms {
+  /** What cannot be handed in is given up. */
+  isLost: boolean
+  signal: AbortSignal
+}
+
+export interface Clearance {
+  /** Describes what could not be handed in. */
+  givenUp: string[]
+  /** Lets the node go on as before, because it stays after all. */
+  cancel(): Promise<void>
+}
+
+/** The service of the feature `departures`. */
+export interface DepartureGuard {
+  /**
+   * Has every feature hand in what only this node has. The node then acknowledges nothing that it could not hand in.
+   *
+   * @throws {CodedError} E_MEMBER_ONLY_COPY if data would be lost; for this node also a feature's own code
+   */
+  clear(peerId: string, terms: Terms): Promise<Clearance>
+}
+
+export interface Leaving extends Terms {
+  /** Moves the copies that the last hand-in has stored on this node, and then calls `go`. */
+  drainThen(go: () => Promise<void>): Promise<void>
 }
 
 /** The cell as the rest of the node sees it. */
@@ -52,21 +83,24 @@ export interface CellService extends Service {
   /**
    * Removes a member and revokes its certificate, after which its connections are closed and refused.
    *
-   * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_NEEDED, E_TIMEOUT
+   * @returns what was given up with a member that is lost
+   * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_NEEDED, E_MEMBER_ONLY_COPY, E_TIMEOUT
    */
-  remove(peerId: string, reason: string, parting?: Parting, hooks?: RemovalHooks): Promise<void>
+  remove(peerId: string, reason: string, parting: Parting, hooks: RemovalHooks): Promise<string[]>
   /** Has the cell store its roster. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN */
   requireRoster(): Promise<void>
   /** Gives a member the right `issue`. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN */
   grant(peerId: string): Promise<void>
-  /** Checks that the cell can do without this node's vote now. @throws CodedError E_NO_QUORUM, E_MEMBER_LAST, E_MEMBER_NEEDED */
-  requireMayLeave(): Promise<void>
+  /** Checks that the cell can do without this node's vote and data now, apart from its copies. @throws CodedError as remove */
+  requireMayLeave(terms: Terms): Promise<void>
   /**
    * Removes this node from the voters, after transferring leadership if it is the leader.
    *
-   * @throws CodedError as remove, and E_TIMEOUT
+   * @param how - `at once` gives up all that only this node has
+   * @returns what was given up after the hand-in
+   * @throws CodedError as remove
    */
-  leave(): Promise<void>
+  leave(how: Leaving | 'at once'): Promise<string[]>
   /** Sets or (null) drops a label of a member. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_LABELS_FULL */
   setLabel(peerId: string, key: string, value: string | null): Promise<void>
   /**
@@ -161,14 +195,13 @@ export interface CellOperations {
   /**
    * Removes the member and permanently revokes its certificate.
    *
-   * @param check - runs first, and may refuse the removal by throwing
-   * @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_LAST; E_INVALID_INPUT for this node, which must use `leave`
+   * @throws {CodedError} also E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_ONLY_COPY; E_INVALID_INPUT for this node, which must use `leave`
    */
   remove(
     member: string,
     reason: string,
-    isStolen?: boolean,
-    check?: (peerId: string) => Promise<void>,
+    parting: Exclude<Parting, 'replaced'>,
+    signal: AbortSignal,
   ): Promise<RemovalDocument>
   /** Gives a member the right `issue`. @throws {CodedError} also E_MEMBER_UNKNOWN */
   grant(member: string): Promise<GrantDocument>

@@ -58,7 +58,9 @@ export const ERRORS: ErrorTable = {
   E_MEMBER_JOINING: refused('The configuration of the cell does not count the member as a voter yet.'),
   E_MEMBER_REMOVED: refused('This incarnation of the member was removed; it must join again as a new one.'),
   E_MEMBER_LAST: refused('The last voter of a cell cannot leave it.'),
-  E_MEMBER_ONLY_COPY: refused('The member may have the only copy of a pin, so it was not removed.'),
+  E_MEMBER_ONLY_COPY: refused(
+    'The node may have the only copy of some data, or cannot be asked, so it stays a member.',
+  ),
   E_MEMBER_NEEDED: refused('The cell would have no quorum without this voter, because others are away.'),
   E_MEMBER_DRAINING: refused('The member is being drained and gets no new copies.'),
   E_DRAIN_SHORT: refused('No other member can take the copies of the departing member.'),

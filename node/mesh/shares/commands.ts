@@ -68,7 +68,7 @@ export const COMMANDS = [shareSet, shareConfirm]
 
 export const listOpenings: ListOpenings = function* (tree, origin) {
   for (const node of listNodeOpenings(tree, origin))
-    yield { ...node, audience: [origin.cell], end: command('member rm', [node.name]) }
+    yield { ...node, audience: [origin.cell], end: command('member rm', [node.name, '--lost']) }
   for (const [key, { audience }] of shares.entries(tree)) {
     const slash = key.indexOf('/')
     yield { kind: key.slice(0, slash), name: key.slice(slash + 1), audience }

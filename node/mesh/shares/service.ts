@@ -68,7 +68,7 @@ async function listUnconfirmed(node: NodeContext): Promise<(Shared & Opening)[]>
     name: subject,
     label: name,
     audience: [self.cell],
-    end: command('member rm', [subject]),
+    end: command('member rm', [subject, '--lost']),
   }))
   const held = all.filter((one) => one.kind !== OTHER_CELLS.kind && isUnconfirmed(cellState!.tree, one))
   return [...held, ...newcomers, ...listUnconfirmedCells(node)]

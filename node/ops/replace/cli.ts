@@ -10,6 +10,7 @@ import { cancelText, consentText, describeSignals, lossesText, progressText, ste
 
 interface Flags {
   yes?: true
+  lost?: true
   dryRun?: true
   agree?: true
   cancel?: true
@@ -20,6 +21,7 @@ export const register: Register = (members, io) => {
   const command = spelled(members.command('replace <peer>'), { expiresInSeconds: '--for', acceptLoss: '--yes' })
     .description('print a ticket for a new machine that takes over from a member (peer id or name) and revokes it')
     .option('-y, --yes', 'do not ask if the member does not answer')
+    .option('--lost', 'the same as --yes: give up what only the member has')
     .option('--dry-run', 'only show what would be lost, or how far the replacement has got')
     .option('--for <duration>', 'the ticket expires after this long; one day by default', durationArgument)
     .addOption(
@@ -57,7 +59,7 @@ async function replace(io: Io, peer: string, flags: Flags): Promise<void> {
   if (plan.losses !== null) {
     const listed = lossesText(plan.name, plan.losses, plan.rights)
     // Whoever is asked must see the list, even with --quiet.
-    if (flags.yes) io.note(listed)
+    if (flags.yes ?? flags.lost) io.note(listed)
     else {
       io.stderr.write(`${listed}\n`)
       await confirm(io, `The successor will revoke ${printable(plan.name)} for good.`)

@@ -8,10 +8,12 @@ import {
   type Replacement,
 } from '../../../consensus/cell-state/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import type { Loss } from '../../base/host/departure.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import { folders } from '../../files/folders/index.ts'
 import { namesOf } from '../../mesh/cell/index.ts'
+import { handInAll } from '../../mesh/departures/index.ts'
 import { readings } from '../../sensing/readings/index.ts'
 import { signals } from '../../sensing/signals/index.ts'
 import { agreementAdvice } from './text.ts'
@@ -51,16 +53,24 @@ export async function handOver(node: NodeContext, record: Replacement, signal: A
   if (mayReturn(record)) await update(node, nonce, { acceptsLoss: false })
   if (successor === undefined) return
   try {
-    if (served < asked) await handOverKeys(node, successor, nonce, signal)
+    if (served < asked) {
+      await handOverKeys(node, successor, nonce, signal)
+      requireNone(await handInAll(node, { signal }))
+    }
     // The first request comes long before the revocation.
     if (asked > 1 && !isClosed) await update(node, nonce, { isClosed: true })
-    if (asked > 1) await node.ifRunning(readings)?.handInAll(signal)
+    if (asked > 1) requireNone((await node.ifRunning(readings)?.handInAll({ signal })) ?? [])
   } catch (error) {
     const obstacle = messageOf(error).slice(0, MAX_NOTE_CHARS).toWellFormed()
     if (!signal.aborted && obstacle !== record.obstacle) await update(node, nonce, { obstacle })
     throw error
   }
   if (served < asked) await update(node, nonce, { served: asked, obstacle: '' })
+}
+
+/** The successor sees only the start of one text, so the way out comes first. */
+function requireNone([loss]: readonly Loss[]): void {
+  if (loss !== undefined) throw new CodedError('E_REPLACEMENT_LOSS', `${loss.remedy} (${loss.message})`)
 }
 
 async function handOverKeys(node: NodeContext, successor: string, nonce: Uint8Array, signal: AbortSignal) {

@@ -159,8 +159,9 @@ export class Succession {
   async #retire(signal: AbortSignal): Promise<void> {
     const { cell, cellState } = this.#node
     await cellState!.read()
-    const parting = this.#record.acceptsLoss ? 'removed' : 'replaced'
+    const parting = this.#record.acceptsLoss ? 'lost' : 'replaced'
     await cell!.remove(this.#named.old, this.#reason, parting, {
+      signal,
       // The chain can take many seconds to release the old member, and the replacement may be cancelled meanwhile.
       confirm: async () => {
         await cellState!.read()

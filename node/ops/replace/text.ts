@@ -1,4 +1,5 @@
 import { counted, printable, shellWord, someOf } from '../../base/cli/text.ts'
+import { listUnknown } from '../../mesh/departures/index.ts'
 import type { CancelDocument, Losses, ReplaceDocument, ReplacementRow } from './routes.ts'
 
 export const BACKUP_COMMAND = 'kairos backup -o FILE'
@@ -14,7 +15,7 @@ export function agreementAdvice(name: string): string {
 }
 
 function leftoverAdvice(name: string): string {
-  return `save no more files in the folders of ${name}, because later changes stay on its disk, like the files that \`kairos folder status\` lists there as skipped`
+  return `save no more files in the folders of ${name}, because later changes stay on its disk`
 }
 
 export function lossesText(name: string, { pinCount, pins, folders }: Losses, rights: readonly string[]): string {
@@ -28,8 +29,7 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses, ri
     ),
     '  any folder of another cell that has no other owner, which this node cannot list',
     '  its signals with their secrets, which you must add again',
-    '  the readings that it has not handed in, and the changes of folders that it has not sent',
-    '  the memory in its journals that no other node has copied',
+    ...listUnknown('full').map((what) => `  any ${what}`),
     ...(pinCount === 0 ? ['Running members have all its pins.'] : []),
     ...rights.map((right) => `With the revocation, the successor gets the right ${right}, which this node lacks.`),
   ]

@@ -1,4 +1,5 @@
-import { defineFeature } from '../../base/host/feature.ts'
+import type { Loss } from '../../base/host/departure.ts'
+import { defineFeature, type Feature } from '../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 import type { PeerId } from '@libp2p/interface'
@@ -16,15 +17,15 @@ export interface Journals {
   adopt(parts: Part[]): Promise<void>
   /** Copies what another full node has and this one lacks. */
   takeFrom(peer: PeerId): Promise<void>
-  /** Has another full node copy what only this one has. @returns false if none can */
-  handOver(signal: AbortSignal): Promise<boolean>
+  /** Saves the journals of a node that goes, which may be this one. */
+  save(peerId: string, signal: AbortSignal): Promise<Loss[]>
   /** Returns when this node turns sealing on, in Unix ms. Only the founder of a new cell does so. */
   findSealingStart(): number | undefined
   prepareBackup(seals: boolean, signal: AbortSignal): Promise<void>
 }
 
 /** A node's ordered, tamper-evident log of what happened. */
-export const journal = defineFeature<Journals>({
+export const journal: Feature<Journals> = defineFeature<Journals>({
   name: 'journal',
   rooms: ['journal'],
   helpTopic: 'Journal',
@@ -38,6 +39,10 @@ export const journal = defineFeature<Journals>({
   peerRoutes: () => import('./peer-routes.ts'),
   config: () => import('./config.ts'),
   queries: QUERIES,
+  departure: {
+    mayHold: { what: 'memory that no other node has copied', roles: ['full'] },
+    takeOver: async (node, peerId, { signal, isRunning }) => (isRunning ? node.use(journal).save(peerId, signal) : []),
+  },
   service: () => import('./service.ts'),
   limits: {
     actions: { 'journal.read': { isAlsoLocal: true } },

@@ -139,7 +139,7 @@ function provide(node: NodeContext, running: RunningJournal): Omit<Journals, 'fi
     listParts: () => running.past.listParts(),
     adopt: (parts) => running.past.adopt(parts),
     takeFrom: (peer) => running.exchange.takeFrom(peer),
-    handOver: (signal) => running.exchange.handOver(signal),
+    save: (...asked) => running.exchange.save(...asked),
     findSealingStart: () => findSealingStart(node, running),
     async prepareBackup(seals, signal) {
       await running.past.ready

@@ -1,11 +1,11 @@
-import { defineFeature } from '../../base/host/feature.ts'
+import { defineFeature, type Feature } from '../../base/host/feature.ts'
 import { READERS } from '../../base/host/query-topic.ts'
 import { hasStoredState } from '../../base/host/stored-state.ts'
 import { ERRORS } from './errors.ts'
 import type { Readings } from './types.ts'
 
 /** The kept readings of signals: each site's backlog, and the signed Parquet files that its cell holds. */
-export const readings = defineFeature<Readings>({
+export const readings: Feature<Readings> = defineFeature<Readings>({
   name: 'readings',
   needs: ['names'],
   roles: ['full', 'light'],
@@ -33,6 +33,10 @@ export const readings = defineFeature<Readings>({
         ['PROBLEM', 0, (row) => row.at('problem').text()],
       ],
     },
+  },
+  departure: {
+    mayHold: { what: 'readings that it has not handed in', need: ['signal.keep'] },
+    handIn: async (node, going) => node.ifRunning(readings)?.handInAll(going) ?? [],
   },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/readings'], maps: ['readings'], isNeeded: (node) => hasStoredState(node, 'readings') },

@@ -111,8 +111,7 @@ function serviceOf(ports: CellPorts, site: Site, calls: Calls): Omit<Readings, '
     handIn: reader.handIn.bind(reader),
     import: async (name, batches, series) => site.recording(name).import(batches, series),
     keep: (terms, isUtc) => site.keep(terms, isUtc),
-    handInAll: (signal) => site.handInAll(signal),
-    handInAndLeave: (leave, signal) => site.handInAndLeave(leave, signal),
+    handInAll: (going) => site.handInAll(going),
     lengthen(name, keepS, signal) {
       const ask = (fromUs: number) =>
         calls.cell(node.membership.self.cell, { op: 'lengthen', signal: name, keepS, fromUs }, signal)

@@ -1,3 +1,4 @@
+import type { Going, Loss } from '../../base/host/departure.ts'
 import type { Recording } from '../signals/index.ts'
 import type { Columns, Span } from './format/columns.ts'
 import type { Amendments } from './format/amendments.ts'
@@ -76,6 +77,8 @@ export interface ReadingsStore {
 
 /** What other features get from `await node.load(readings)`. */
 export interface Readings extends ReadingsStore, Recording {
+  /** Hands in the backlog of every signal of this node. @returns what the cell has not taken */
+  handInAll(going: Going): Promise<Loss[]>
   /** Does not wait again for a node that has been silent, so it may lack the readings of one that has just returned. */
   readonly hurried: Pick<ReadingsStore, 'records' | 'view'>
 }

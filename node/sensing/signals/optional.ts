@@ -28,10 +28,6 @@ export interface Recorder {
 export interface Recording {
   /** @param isUtc - the sensor takes its times from GNSS or PTP */
   keep(terms: Terms, isUtc?: boolean): Promise<Recorder>
-  /** Hands in the backlog of every signal of this node. */
-  handInAll(signal: AbortSignal): Promise<void>
-  /** Hands in the backlog and then calls `leave`. The site acknowledges no further reading, unless one of them fails. */
-  handInAndLeave(leave: () => Promise<void>, signal: AbortSignal): Promise<void>
   /** Gives a longer time to what the cell holds of a signal of this node. @returns the number of segments */
   lengthen(name: string, keepS: number, signal: AbortSignal): Promise<number>
   /** Ends the recording. The readings that were recorded are still handed in. */

@@ -74,10 +74,16 @@ export function fakeCell(changes: Partial<CellService> & Partial<Pick<FakeCell, 
       return { leader: to }
     },
     snapshot: async () => ({ index: 20, root: 'bafyroot' }),
-    remove: async (...given) => void calls.push(['remove', ...given]),
+    async remove(peerId, reason) {
+      calls.push(['remove', peerId, reason])
+      return []
+    },
     grant: async (...given) => void calls.push(['grant', ...given]),
     requireMayLeave: async () => undefined,
-    leave: async () => void calls.push(['leave']),
+    async leave() {
+      calls.push(['leave'])
+      return []
+    },
     setLabel: async (...given) => void calls.push(['setLabel', ...given]),
     drain: async (...given) => void calls.push(['drain', ...given]),
     observe: {},
@@ -102,7 +108,6 @@ export function fakeParts(cell: CellService | undefined, role: Role = 'full') {
       member: (id: string) => members.find(({ peerId }) => peerId === id),
     },
     stop: () => void stopped.count++,
-    ifRunning: () => undefined,
-  } as unknown as Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop' | 'ifRunning'>
+  } as unknown as Pick<Parts, 'cell' | 'membership' | 'network' | 'config' | 'pins' | 'stop'>
   return { parts, stopped, members }
 }

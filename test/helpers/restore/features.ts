@@ -421,6 +421,7 @@ export const WITHOUT_DATA = [
   'du',
   'verify',
   'network',
+  'departures',
   'webrtc',
   'query',
   'calls',

@@ -88,7 +88,7 @@ describe('every route that a peer may call', () => {
 
   it('is closed to a revoked node', async () => {
     const libp2p = await enter('thief', 'alpha', 'light')
-    await mesh.stage.did('alpha', ['peer', 'rm', `${libp2p.peerId}`])
+    await mesh.stage.did('alpha', ['peer', 'rm', `${libp2p.peerId}`, '--stolen'])
     for (const route of routes)
       expect(await outcomeOf(libp2p, route).catch(() => 'E_FORBIDDEN'), keyOf(route)).not.to.be.oneOf([
         'E_PARAMETER',

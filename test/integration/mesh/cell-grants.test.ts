@@ -14,7 +14,7 @@ describe('a cell whose founder is lost', () => {
     await cell.end('a')
     await rm(cell.stage.path('a'), { recursive: true })
     await cell.leader()
-    await cell.stage.did('b', ['members', 'rm', 'a'])
+    await cell.stage.did('b', ['members', 'rm', 'a', '--lost'])
     await cell.stage.did('c', ['invite', '--cell', 'other', '--rights', 'issue', 'found'])
     await cell.join('d', 'b')
     await cell.voters(3)
@@ -61,7 +61,7 @@ describe('grants and generations in a mesh of two operators', () => {
     )
     await mesh.join('friend', 'three', 'light')
     await mesh.end('three')
-    await did('alpha', 'member', 'rm', 'three')
+    await did('alpha', 'member', 'rm', 'three', '--lost')
     await mesh.run('friend')
     for (const name of ['beta', 'two'])
       await eventually(`${name} refuses the new node`, async () => {

@@ -123,7 +123,7 @@ describe('a cell that has lost its majority', () => {
     await did('c', 'cell', 'rejoin', '--yes')
     await cell.run('c')
     await rm(cell.stage.path('a'), { recursive: true })
-    await did('b', 'members', 'rm', 'a')
+    await did('b', 'members', 'rm', 'a', '--lost')
     await cell.join('d', 'b')
     await eventually('three voters', async () => (await cell.status('b')).voters.length === 3)
     for (const name of ['c', 'd']) expect(await did(name, 'pin', 'ls', '-q')).to.include(cid)

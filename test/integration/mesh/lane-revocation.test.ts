@@ -37,7 +37,7 @@ describe('the lane of a limited member', function () {
     const cid = (await mesh.stage.did('home', ['add', '--no-pin', mesh.stage.path('file'), '-q'])).trim()
     const getting = mesh.stage.kairos('reader', ['get', cid, '-o', mesh.stage.path('copy')])
     await hasLanes(1)
-    await mesh.stage.did('home', ['peer', 'rm', 'reader'])
+    await mesh.stage.did('home', ['peer', 'rm', 'reader', '--stolen'])
     await hasLanes(0)
     expect(await figure('home', 'blocks_served_bytes_total')).to.be.below(BYTES / 2)
     await mesh.end('reader')

@@ -12,7 +12,7 @@ describe('revoking a node that has been away since the last restart', () => {
     await cell.enter('lamp', (await stage.did('a', ['invite', '--role', 'light', '-q'])).trim())
     await cell.end('a')
     await cell.run('a')
-    const { peerId, name } = await stage.json('a', ['peer', 'rm', 'lamp'])
+    const { peerId, name } = await stage.json('a', ['peer', 'rm', 'lamp', '--lost'])
     expect(name).to.equal('lamp')
     await stage.did('a', ['member', 'rm', peerId, '--stolen'])
     expect(await stage.did('a', ['query', 'revocations', '--json'])).to.include(peerId)

@@ -81,7 +81,7 @@ describe('a member that returns to its cell', function () {
       ['early', true, { domain: 'attic' }],
       ['laptop', true, {}],
     ])
-    await mesh.did('desk', 'member', 'rm', 'sensor')
+    await mesh.did('desk', 'member', 'rm', 'sensor', '--lost')
   })
 
   it('continues a shared chain after its only voter is lost, although it slept', async () => {

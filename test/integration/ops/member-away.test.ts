@@ -26,7 +26,7 @@ describe('a cell of three whose founder is away', () => {
   })
 
   it('tells the founder that it was removed meanwhile, and does not advise it to recover the cell', async () => {
-    await cell.stage.did('b', ['member', 'rm', 'a'])
+    await cell.stage.did('b', ['member', 'rm', 'a', '--lost'])
     await cell.run('a')
     await eventually('a knows', async () => /cell: [bc] says that this node was removed/.test(await doctor('a')))
     expect(await doctor('a')).not.to.match(/lost for good, run `kairos [^`]*recover`/)

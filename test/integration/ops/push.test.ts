@@ -166,7 +166,7 @@ describe('notifications in browsers', function () {
   })
 
   it('sends a removed member nothing more, and drops its subscription', async () => {
-    await did('peer rm bob')
+    await did('peer rm bob --lost')
     expect((await stage.kairos('home', ['channel', 'test', 'push.bob'])).stderr).to.match(
       /has ended|no channel|was removed/,
     )

@@ -124,7 +124,7 @@ describe('the replacement of a member', function () {
     await mesh.succeeds('new', 'members')
     const { members } = await mesh.json('new', 'folder', 'share', 'photos', 'laptop', '--as', 'writer')
     expect(members.map(({ name }) => name)).to.have.members(['new', 'laptop'])
-    await mesh.did('new', 'member', 'rm', 'laptop')
+    await mesh.did('new', 'member', 'rm', 'laptop', '--lost')
     expect((await mesh.kairos('new', 'folder', 'share', 'photos', 'laptop', '--as', 'reader')).code).to.equal(3)
     expect((await mesh.json('new', 'folder', 'unshare', 'photos', 'laptop')).members).to.have.lengthOf(1)
   })

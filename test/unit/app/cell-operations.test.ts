@@ -103,10 +103,10 @@ describe('the cell as the handlers see it', () => {
 
   it('stops the node once it has left, and not when leaving failed', async () => {
     const good = fakeParts(fakeCell())
-    expect(await leaving(good.parts)).to.deep.equal([{ left: 'alpha' }])
+    expect(await leaving(good.parts, false)).to.deep.equal([{ left: 'alpha' }])
     const leave = () => Promise.reject(new CodedError('E_MEMBER_LAST', 'the last voter'))
     const last = fakeParts(fakeCell({ leave }))
-    expect((await refusal(leaving(last.parts))).code).to.equal('E_MEMBER_LAST')
+    expect((await refusal(leaving(last.parts, false))).code).to.equal('E_MEMBER_LAST')
     expect([good.stopped.count, last.stopped.count]).to.deep.equal([1, 0])
   })
 
@@ -114,7 +114,6 @@ describe('the cell as the handlers see it', () => {
     const cell = fakeCell()
     const { parts, stopped } = fakeParts(cell)
     const pins = {
-      deferred: { requireNone: async () => cell.calls.push(['pin']) },
       async *drain({ leave, isRepairing }: { leave: () => Promise<void>; isRepairing: () => Promise<boolean> }) {
         cell.calls.push(['drain', await isRepairing()])
         yield 2
@@ -124,21 +123,7 @@ describe('the cell as the handlers see it', () => {
     Object.assign(parts, { pins, config: { pins: { repair: false } } })
     expect(await leaving(parts)).to.deep.equal([{ copiesLeft: 2 }, { left: 'alpha' }])
     expect(await leaving(parts, false)).to.deep.equal([{ left: 'alpha' }])
-    expect([cell.calls, stopped.count]).to.deep.equal([[['pin'], ['drain', false], ['leave'], ['leave']], 2])
-  })
-
-  it('says so if no member could take its journals', async () => {
-    const { parts } = fakeParts(fakeCell())
-    const pins = {
-      deferred: { requireNone: async () => undefined },
-      async *drain({ leave }: { leave: () => Promise<void> }) {
-        yield 1
-        await leave()
-      },
-    }
-    const ifRunning = ({ name }) => (name === 'journal' ? { handOver: async () => false } : undefined)
-    Object.assign(parts, { pins, ifRunning })
-    expect((await leaving(parts)).at(-1)).to.deep.equal({ left: 'alpha', keepsJournals: true })
+    expect([cell.calls, stopped.count]).to.deep.equal([[['drain', false], ['leave'], ['leave']], 2])
   })
 
   it('moves no copies if the cell cannot do without its vote', async () => {

@@ -11,7 +11,7 @@ export const CASES: Cases = {
   'peer rm': {
     async args(s) {
       const [name, ticket] = [s.name(), await s.did('invite', '--role', 'light', '-q')]
-      return [(await s.stage.json(name, ['join', ticket, '--name', name, '--profile', 'test'])).peerId]
+      return [(await s.stage.json(name, ['join', ticket, '--name', name, '--profile', 'test'])).peerId, '--lost']
     },
     says: /removed/m,
     has: 'reason',

@@ -22,7 +22,7 @@ export function inPageWords({ code, message, hint, details }: Refusal): { messag
       hint: t('Start the nodes that the room Mesh shows as not connected, and try again.'),
     }
   if (code === 'E_MEMBER_ONLY_COPY')
-    return { message, hint: t('It was not removed. Drain it while it runs, and wait until draining has ended.') }
+    return { message, hint: t('It was not removed. Let it run and save that data, or give the data up.') }
   if (code === 'E_KV_CHANGED' || code === 'E_REG_CHANGED')
     return { message: t('The key has a value that was not shown here, so nothing was changed.') }
   if (details?.kind === 'unknown-parameter' || details?.kind === 'unknown-route')

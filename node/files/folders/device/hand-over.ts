@@ -1,13 +1,12 @@
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { roleOf, type Access } from '../format/index.ts'
-import { isGone, refuseLastOwner } from '../home/restored.ts'
 import { UNANSWERED } from '../sync/causes.ts'
 import type { Folders } from './folders.ts'
-import { changeAccess, membersOf, setRole } from './sharing.ts'
+import { changeAccess, setRole } from './sharing.ts'
 
 /**
- * Prepares for the end of this device: the successor becomes an owner of each folder that this device owns, and the
- * home cells get the changes that are only here. Other members read the errors, so these name a folder by its id.
+ * Prepares for the end of this device: the successor becomes an owner of each folder that this device owns.
+ * Other members read the errors, so these name a folder by its id.
  *
  * @param requireConsent - throws unless the successor may be given a key
  */
@@ -24,14 +23,9 @@ export async function handOver(
     }
     const { vault } = await folders.find(id, signal)
     const { access } = (await vault.open(signal).catch(fail)).version
-    const [role, joined] = [roleOf(access, self.peerId), folders.local(id)]
-    if (role === 'owner' && roleOf(access, peerId) !== role) {
-      requireConsent()
-      await setRole(folders.device, vault, { peerId, role }, signal).catch(fail)
-    }
-    if (role === 'reader' || joined === undefined) continue
-    const { state } = await joined.scanned(signal, { mayDelay: false }).catch(fail)
-    if (state !== 'in sync' && state !== 'incomplete') fail(new Error(`its state is "${state}"`))
+    if (roleOf(access, self.peerId) !== 'owner' || roleOf(access, peerId) === 'owner') continue
+    requireConsent()
+    await setRole(folders.device, vault, { peerId, role: 'owner' }, signal).catch(fail)
   }
 }
 
@@ -57,24 +51,6 @@ export async function takeOver(folders: Folders, old: string, signal: AbortSigna
   }
 }
 
-/** Checks the folders that this full node syncs with other cells. Its own cell knows the owners of the rest. */
-export async function requireOtherOwners({ device: { node }, joined }: Folders, signal: AbortSignal): Promise<void> {
-  const { self } = node.membership
-  const owned: { id: string }[] = []
-  for (const { record, vault } of joined) {
-    if (record.cell === self.cell) continue
-    await vault.open(signal).catch((cause: unknown) => {
-      // While the home cell is away, the last list that this device has seen decides.
-      if (vault.opened === undefined && UNANSWERED.test(codeOf(cause))) throw obstacleOf(record.id, self.name, cause)
-    })
-    const owners = membersOf(node, vault).filter(
-      ({ peerId, role }) => role === 'owner' && !isGone(node, node.cellState!.tree, peerId),
-    )
-    if (owners.length === 1 && owners[0]!.peerId === self.peerId) owned.push(record)
-  }
-  refuseLastOwner(owned)
-}
-
 async function idsOf(folders: Folders, signal: AbortSignal): Promise<string[]> {
   const { offers, silent } = await folders.offers(true, signal)
   if (silent.includes(folders.device.node.membership.self.cell))
@@ -82,9 +58,14 @@ async function idsOf(folders: Folders, signal: AbortSignal): Promise<string[]> {
   return [...Array.from(folders.joined, ({ record }) => record), ...offers].map(({ id }) => id)
 }
 
+/** @param isAway - the folder's home cell does not answer */
+export function adviseOnObstacle(id: string, name: string, isAway: boolean): string {
+  return isAway
+    ? `the folder ${id} is waiting for its home cell; if that is another cell and gone for good, run \`kairos folder move ${id}\` or \`kairos folder rm ${id}\` on ${name}`
+    : `run \`kairos folder status ${id}\` on ${name}, and mend the folder or remove it there`
+}
+
 function obstacleOf(id: string, name: string, cause: unknown): CodedError {
-  const advice = UNANSWERED.test(codeOf(cause))
-    ? `the folder ${id.slice(0, 12)} is waiting for its home cell; if that is another cell and gone for good, run \`kairos folder move ${id.slice(0, 12)}\` or \`kairos folder rm ${id.slice(0, 12)}\` on ${name}`
-    : `run \`kairos folder status ${id.slice(0, 12)}\` on ${name}, and mend the folder or remove it there`
+  const advice = adviseOnObstacle(id.slice(0, 12), name, UNANSWERED.test(codeOf(cause)))
   return new CodedError(codeOf(cause), `${advice} (${messageOf(cause)})`, { cause })
 }

@@ -1,5 +1,6 @@
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
+import type { Loss } from '../../../base/host/departure.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { requireRight } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -14,9 +15,10 @@ import { addFile } from './add-file.ts'
 import { listFiles, removeFile, sendFiles, settle } from './browse.ts'
 import { changeHandlers } from './change-handler.ts'
 import type { FolderContents } from './contents.ts'
+import { handIn } from './departure.ts'
 import { replaceFormerKey } from './former-key.ts'
 import { Folders } from './folders.ts'
-import { handOver, requireOtherOwners, takeOver } from './hand-over.ts'
+import { handOver, takeOver } from './hand-over.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
 import { keyHandlers } from './keys.ts'
 import { linkHandlers } from './links.ts'
@@ -40,12 +42,12 @@ const FOLLOW_MS = 5000
 export interface FolderSharing {
   replaceFormerKey(former: NodeContext['privateKey'], signal: AbortSignal): Promise<void>
   contents(): FolderContents[]
-  /** Makes a node an owner of all that this device owns, and sends this device's changes. */
+  /** Makes a node an owner of all that this device owns. */
   handOver(peerId: string, requireConsent: () => void, signal: AbortSignal): Promise<void>
   /** Takes a node off the folders that this device owns. @returns the folders that this device can still join */
   takeOver(peerId: string, signal: AbortSignal): Promise<{ id: string; name: string }[]>
-  /** A full node calls it before it leaves its cell. @throws {CodedError} E_FOLDER_LAST_OWNER */
-  requireOtherOwners(signal: AbortSignal): Promise<void>
+  /** Sends this device's changes. @returns what would be lost with this device */
+  handIn(signal: AbortSignal): Promise<Loss[]>
   listJoined(): { id: string; directory: string }[]
 }
 
@@ -242,7 +244,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
         await takeOver(folders, peerId, signal)
         return (await folders.offers(true, signal)).offers
       },
-      requireOtherOwners: (signal) => requireOtherOwners(folders, signal),
+      handIn: (signal) => handIn(folders, signal),
       listJoined: () => Array.from(folders.joined, ({ record }) => record),
     },
     handlers: [

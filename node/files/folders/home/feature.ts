@@ -30,6 +30,7 @@ export const folderHome = defineFeature<FolderHome>({
       ],
     },
   },
+  departure: { takeOver: async (node, peerId) => (await import('./restored.ts')).findLastOwned(node, peerId) },
   service: () => import('./service.ts'),
   onDemand: { paths: [], maps: ['folders'] },
   limits: { actions: { 'folder.sync': { takesPrefix: true } } },

@@ -1,8 +1,8 @@
 /** What a restore of the cell can leave behind: folders that are behind their hosts, and folders without an owner. */
 import { generationOf, isLeftBehind, rosterEntry, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { command, phrase } from '../../../../protocols/shared/advice.ts'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
+import type { Loss } from '../../../base/host/departure.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { namesOf, originOf } from '../../../mesh/cell/index.ts'
@@ -20,7 +20,9 @@ export function adviceWhenBehind(node: NodeContext, id: string): string {
 const adviceWhileMerging = (id: string): string =>
   `this cell was restored from an older state, and a device that owns and syncs the folder now merges the host's version. If this lasts, access was also changed after the restore, or a device was replaced. In that case, get the host's files with "kairos folder recover", and copy the missing ones into the folder. If the host still refuses, run "kairos folder rm ${id.slice(0, 12)} --everywhere", add the directory again with "kairos folder add DIRECTORY --with HOST", and share it again`
 
-export function isGone({ membership }: NodeContext, tree: Tree, peerId: string): boolean {
+/** @param tree - undefined on a light node, which knows only of revocations */
+export function isGone({ membership }: NodeContext, tree: Tree | undefined, peerId: string): boolean {
+  if (tree === undefined) return membership.isRevoked(peerId, undefined)
   return (
     peerId !== membership.self.peerId &&
     (membership.isRevoked(peerId, undefined) ||
@@ -47,17 +49,21 @@ export function orphansOf(node: NodeContext, leaver?: string): { id: string; ver
     .toArray()
 }
 
-/** Only a person can choose who gets a folder's key, so a node that leaves does not pass it on by itself. */
-export function requireOtherOwners(node: NodeContext): void {
-  refuseLastOwner(orphansOf(node, node.membership.self.peerId))
+/** Only a person can choose who gets a folder's key, so a node that goes does not pass it on by itself. */
+export function findLastOwned(node: NodeContext, peerId: string): Loss[] {
+  return lossOfOwner(namesOf(node)(peerId), orphansOf(node, peerId))
 }
 
-export function refuseLastOwner(owned: readonly { id: string }[]): void {
+export function lossOfOwner(name: string, owned: readonly { id: string }[]): Loss[] {
   const ids = owned.map(({ id }) => id.slice(0, 12))
-  if (ids.length === 0) return
-  throw new CodedError('E_FOLDER_LAST_OWNER', `this node is the last owner of these folders: ${ids.join(', ')}`, {
-    hint: `make another device an owner with \`kairos folder share ${ids[0]} NODE --as owner\`, or end the folder with \`kairos folder rm ${ids[0]} --everywhere\`. After \`kairos leave --no-drain\`, nobody can share it again`,
-  })
+  if (ids.length === 0) return []
+  return [
+    {
+      code: 'E_FOLDER_LAST_OWNER',
+      message: `${name} is the last owner of these folders, so nobody could share them again: ${ids.join(', ')}`,
+      remedy: `on ${name}, make another device an owner with "kairos folder share ${ids[0]} NODE --as owner", or end the folder with "kairos folder rm ${ids[0]} --everywhere"`,
+    },
+  ]
 }
 
 export const adviceOnOrphan = (id: string): string =>
@@ -71,7 +77,7 @@ export function adviseOnOwners(node: NodeContext, isMeant: (id: string) => boole
   if (owners === undefined || owners.includes(node.membership.self.peerId)) return undefined
   return (
     `run this on an owner of the folder (${owners.map(namesOf(node)).join(', ')}); ` +
-    'if all owners are lost, remove them with "kairos member rm NAME", and repeat it here'
+    'if all owners are lost, remove them with "kairos member rm NAME --lost", and repeat it here'
   )
 }
 

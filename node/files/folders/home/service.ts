@@ -14,7 +14,7 @@ import { Links } from './links.ts'
 import * as routes from './peer-routes.ts'
 import { Pruning } from './pruning.ts'
 import { openForMove, openForRecovery } from './recovery-route.ts'
-import { checkOrphans, requireOtherOwners } from './restored.ts'
+import { checkOrphans } from './restored.ts'
 import type { FolderRequest } from './schemas.ts'
 import { HomeServer } from './server.ts'
 import { SharedBlocks } from './shared-blocks.ts'
@@ -36,13 +36,9 @@ export function create(node: NodeContext): RunningFeature<FolderHome> {
   }
 }
 
-const ownParts = (
-  node: NodeContext,
-  versions: HostedVersions,
-): Pick<FolderHome, 'hosted' | 'kept' | 'requireOtherOwners'> => ({
+const ownParts = (node: NodeContext, versions: HostedVersions): Pick<FolderHome, 'hosted' | 'kept'> => ({
   hosted: (keys, signal) => versions.find(keys, undefined, signal),
   kept: (...call) => askKept(node, versions, ...call),
-  requireOtherOwners: () => requireOtherOwners(node),
 })
 
 function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHome> {

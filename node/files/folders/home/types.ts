@@ -78,8 +78,6 @@ export interface FolderHome {
   list(cell: string, signal: AbortSignal): Promise<(FolderAddress & { version: string; peerId: string })[]>
   /** Only a full node has it, for the folders of its own cell. */
   pruning?: Pruning
-  /** A full node calls it before it leaves its cell. @throws {CodedError} E_FOLDER_LAST_OWNER */
-  requireOtherOwners?(): void
   /** Returns the versions that this node keeps as a host under any of these public keys. */
   hosted(keys: readonly string[], signal: AbortSignal): Promise<HostedRow[]>
   /** Has the host in `hosted.cell` lend this owner a folder whose home cell has left. @returns the newest versions that it has whole */

@@ -1,7 +1,8 @@
 import { command, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import type { Loss } from '../../../base/host/departure.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { Scheduler } from '../../../base/host/scheduler.ts'
 import { callerOf, withCaller } from '../../../base/http/call-signals.ts'
@@ -130,21 +131,20 @@ export class DeferredPins {
     return found
   }
 
-  /** Has the cell agree on all of them, so that a drain moves their content. @throws {CodedError} E_DRAIN_STALLED */
-  async requireNone(): Promise<void> {
+  /** Has the cell agree on all of them, so that its members fetch their content. */
+  async handIn(): Promise<Loss[]> {
     await this.errands.runNow()
-    const message = await this.#describe()
-    if (message === undefined) return
-    throw new CodedError('E_DRAIN_STALLED', message, {
-      hint: '`kairos pin ls --local` lists the pins of this node; add the content on another node, or give it up with `kairos pin rm CID`',
-    })
+    const { name } = this.#init.self
+    const message = await this.#describe(name)
+    const remedy = `\`kairos pin ls --local\` on ${name} lists its pins; add the content on another node, or give it up with \`kairos pin rm CID\``
+    return message === undefined ? [] : [{ message, remedy, code: 'E_DRAIN_STALLED' }]
   }
 
-  async #describe(): Promise<string | undefined> {
+  async #describe(node = 'this node'): Promise<string | undefined> {
     const { length } = await this.list({})
     if (length === 0) return undefined
     const why = this.errands.problem === undefined ? '' : `: ${messageOf(this.errands.problem.error)}`
-    return `only this node has the content of ${counted(length, 'pin')} that the cell has not agreed on yet${why}`
+    return `only ${node} has the content of ${counted(length, 'pin')} that the cell has not agreed on yet${why}`
   }
 
   async findings(): Promise<Finding[]> {

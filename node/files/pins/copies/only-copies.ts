@@ -1,9 +1,10 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
-import { seats } from '../../../../consensus/cell-state/index.ts'
-import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
+import { isDraining, pinsHeldBy, seats } from '../../../../consensus/cell-state/index.ts'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { shellWord, someOf } from '../../../base/cli/text.ts'
+import type { Going, Loss } from '../../../base/host/departure.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { namesOf } from '../../../mesh/cell/index.ts'
 import { EPOCH_PIN_NAME } from '../marks/marks.ts'
@@ -12,26 +13,44 @@ import type { PinStatusDocument } from '../schemas.ts'
 const MAX_FOUND = 100
 /** The other holders of a new pin get this many seconds to finish their copies. */
 const PATIENCE_S = 3
+/** A drain ends when nothing has moved for this long. */
+const STALL_MS = 15_000
 
-/** @throws {CodedError} E_MEMBER_ONLY_COPY unless other members confirm a copy of each pin that this one may hold */
-export async function requireOtherCopies(node: NodeContext, peerId: string, signal: AbortSignal): Promise<void> {
-  const { cellState } = node
-  const seated = cellState === undefined ? [] : seats(cellState.tree)
-  // The cell refuses to remove its last member for a better reason.
-  if (seated.length < 2 || !seated.some((seat) => seat.peerId === peerId)) return
+/** Drains a running member until others confirm a copy of each pin that it may hold. @returns the pins that are left */
+export async function moveOnlyCopies(
+  node: NodeContext,
+  peerId: string,
+  { signal, ifStays, isRunning }: Required<Going> & { isRunning: boolean },
+): Promise<Loss[]> {
+  const cell = node.cellState!
+  // A node that leaves moves all its copies by itself.
+  if (peerId === node.membership.self.peerId || !seats(cell.tree).some((seat) => seat.peerId === peerId)) return []
   let found = await findOnlyCopies(node, peerId, signal)
   for (let waited = 0; waited < PATIENCE_S && found.length > 0; waited++) {
     await sleep(1000, signal)
     found = await findOnlyCopies(node, peerId, signal)
   }
-  if (found.length === 0) return
+  if (found.length > 0 && isRunning && !isDraining(cell.tree, peerId)) {
+    // This fails without a quorum, and `doctor` then names the member that is still drained.
+    ifStays.defer(() => node.cell!.drain(peerId, false).catch(() => undefined))
+    await node.cell!.drain(peerId, true)
+  }
+  const seen = new Set<string>()
+  for (let since = performance.now(); isRunning && found.length > 0 && performance.now() - since < STALL_MS;) {
+    await sleep(1000, signal)
+    found = await findOnlyCopies(node, peerId, signal)
+    const bytes = found.flatMap(({ copies }) => copies).reduce((sum, { progress }) => sum + (progress?.bytes ?? 0), 0)
+    const state = [pinsHeldBy(cell.tree, peerId), found.length, found[0]?.cid, bytes].join()
+    if (!seen.has(state)) since = performance.now()
+    seen.add(state)
+  }
+  if (found.length === 0) return []
   const pins = someOf(found.map(({ name, fileName, cid }) => name || fileName || cid))
   const word = shellWord(namesOf(node)(peerId))
-  throw new CodedError('E_MEMBER_ONLY_COPY', `${word} may have the only copy of ${pins}`, {
-    hint:
-      `while ${word} and the other holders run, use \`kairos member drain ${word}\` and wait until \`kairos pin status\` ` +
-      'shows other copies; if the machine or the content is lost for good, give --lost',
-  })
+  const remedy = isRunning
+    ? `\`kairos pin status ${found[0]!.cid}\` and \`kairos pin plan\` say why no other member takes a copy`
+    : `start the members that \`kairos pin status ${found[0]!.cid}\` names`
+  return [{ message: `${word} may have the only copy of ${pins}`, remedy }]
 }
 
 async function findOnlyCopies(node: NodeContext, peerId: string, signal: AbortSignal): Promise<PinStatusDocument[]> {

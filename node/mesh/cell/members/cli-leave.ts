@@ -12,13 +12,12 @@ import { examples, limitArgument, type Register } from '../../../base/cli/progra
 import { createStatusLine } from '../../../base/cli/progress.ts'
 import { spelled } from '../../../base/cli/typed-words.ts'
 import { printable } from '../../../base/cli/text.ts'
-
-const JOURNALS_STAY =
-  'No member took the journals of this node, because the others are away. Some memory may be only on this disk, so keep its directory `memory`. To pass it on, copy it with `cp -a` to `memory.backup-1` in the directory of an upgraded member, and restart that member.\n'
+import { givenUpLines } from '../text.ts'
 
 interface Flags {
   yes?: true
   operator?: true
+  lost?: true
   drain: boolean
   drainTimeout?: number
 }
@@ -27,6 +26,7 @@ export const register: Register = (program, io) => {
   const verb = spelled(program.command('leave'), { drainTimeoutMs: '--drain-timeout' })
     .description('leave the cell: move this node’s pins to other members, give up its vote, and stop it')
     .option('-y, --yes', 'do not ask')
+    .option('--lost', 'give up the data that this node cannot hand in')
     .option(
       '--no-drain',
       'leave immediately, and give up the content, the readings and the folders that only this node has',
@@ -36,7 +36,7 @@ export const register: Register = (program, io) => {
       new Option(
         '--operator',
         'take the whole cell out of the mesh, once the other operators have voted for that',
-      ).conflicts(['drain', 'drainTimeout']),
+      ).conflicts(['drain', 'drainTimeout', 'lost']),
     )
     .action((flags: Flags) => (flags.operator ? leaveMesh : leave)(io, flags))
   examples(verb, 'kairos leave --yes', 'kairos leave --yes --no-drain', 'kairos leave --operator')
@@ -69,16 +69,16 @@ async function leaveMesh(io: Io, { yes }: Flags): Promise<void> {
   )
 }
 
-async function leave(io: Io, { yes, drain, drainTimeout }: Flags): Promise<void> {
+async function leave(io: Io, { yes, lost, drain, drainTimeout }: Flags): Promise<void> {
   const client = createClient(io)
   await requireFullNode(client)
   if (yes === undefined) await confirm(io, 'This node gives up its vote in the cell and stops.')
   const drainTimeoutMs = drainTimeout === undefined ? undefined : Math.ceil(drainTimeout * 1000)
   const line = createStatusLine(io)
-  let document: { left: string; keepsJournals?: boolean } | undefined
+  let document: { left: string; givenUp?: string[] } | undefined
   let isTold = false
   try {
-    for await (const row of client.rows(leaveCell, { drain, drainTimeoutMs })) {
+    for await (const row of client.rows(leaveCell, { drain, drainTimeoutMs, lost })) {
       if ('left' in row) document = row
       else if (isTold) line.show(() => `${copies(row.copiesLeft)} left`)
       else {
@@ -92,10 +92,9 @@ async function leave(io: Io, { yes, drain, drainTimeout }: Flags): Promise<void>
   } finally {
     line.clear()
   }
-  // The disk may be wiped next, so --quiet does not hide this.
-  if (document?.keepsJournals && !io.flags.json) io.stderr.write(JOURNALS_STAY)
   await awaitStop(io, client)
-  await io.document(document, () => printable(`left cell ${document?.left}, stopped`))
+  const lines = [`left cell ${document?.left}, stopped`, ...givenUpLines(document?.givenUp)]
+  await io.document(document, () => lines.map((one) => printable(one)).join('\n'))
 }
 
 /** The usual refusal says to run the command on a full node, which would then leave in place of this one. */

@@ -2,61 +2,37 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { query } from '../../../../protocols/query/index.ts'
 import type { CellService } from '../types.ts'
 import type { LeaveOptions, LeaveRow } from '../schemas.ts'
-import { optionalService } from '../../../base/host/feature.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 
 const ASK_MS = 5_000
 
-type LeaveParts = Pick<Parts, 'membership' | 'network' | 'config' | 'pins' | 'stop' | 'ifRunning'>
-
-const readings = optionalService<{ handInAndLeave(leave: () => Promise<void>, signal: AbortSignal): Promise<void> }>(
-  'readings',
-)
-
-const journal = optionalService<{ handOver(signal: AbortSignal): Promise<boolean> }>('journal')
-
-const folderHome = optionalService<{ requireOtherOwners(): void }>('folder-home')
-
-const folders = optionalService<{ requireOtherOwners(signal: AbortSignal): Promise<void> }>('folders')
+type LeaveParts = Pick<Parts, 'membership' | 'network' | 'config' | 'pins' | 'stop'>
 
 /** @see CellOperations.leave */
 export async function* leaveCell(
   parts: LeaveParts,
   cell: CellService,
-  { drain, drainTimeoutMs }: LeaveOptions,
+  { drain, drainTimeoutMs, lost: isLost = false }: LeaveOptions,
   signal: AbortSignal,
 ): AsyncGenerator<LeaveRow> {
-  let keepsJournals = false
-  if (drain && parts.pins?.drain !== undefined) {
+  let givenUp: string[] = []
+  if (drain) {
     // A drain moves copies for good, so a refusal must come before it.
-    await cell.requireMayLeave()
-    await requireOtherOwners(parts, signal)
-    await parts.pins.deferred.requireNone()
+    await cell.requireMayLeave({ isLost, signal })
     const isRepairing = (): Promise<boolean> => leaderRepairs(parts, cell)
     const stall = drainTimeoutMs === undefined ? {} : { stallMs: drainTimeoutMs }
-    const drainThen = (leave: () => Promise<void>) => parts.pins!.drain!({ isRepairing, leave, ...stall }, signal)
-    // The last hand-in of readings may store new copies here, so those are moved too.
-    const drainAgain = async (): Promise<void> => {
-      for await (const _ of drainThen(() => cell.leave())) signal.throwIfAborted()
+    const drainCopies = (leave: () => Promise<void>) => parts.pins!.drain!({ isRepairing, leave, ...stall }, signal)
+    const drainThen = async (go: () => Promise<void>): Promise<void> => {
+      for await (const _ of drainCopies(go)) signal.throwIfAborted()
     }
-    const leave = async (): Promise<void> => {
-      // Another owner may have left during the drain.
-      await requireOtherOwners(parts, signal)
-      keepsJournals = (await parts.ifRunning(journal)?.handOver(signal)) === false
-      await (parts.ifRunning(readings)?.handInAndLeave(drainAgain, signal) ?? cell.leave())
-    }
-    for await (const copiesLeft of drainThen(leave)) yield { copiesLeft }
-  } else await cell.leave()
+    const leave = async (): Promise<void> => void (givenUp = await cell.leave({ isLost, signal, drainThen }))
+    for await (const copiesLeft of drainCopies(leave)) yield { copiesLeft }
+  } else await cell.leave('at once')
   try {
-    yield { left: parts.membership.self.cell, ...(keepsJournals ? { keepsJournals } : {}) }
+    yield { left: parts.membership.self.cell, ...(givenUp.length > 0 && { givenUp }) }
   } finally {
     parts.stop()
   }
-}
-
-async function requireOtherOwners(parts: LeaveParts, signal: AbortSignal): Promise<void> {
-  parts.ifRunning(folderHome)?.requireOtherOwners()
-  await parts.ifRunning(folders)?.requireOtherOwners(signal)
 }
 
 /** Whether the leader repairs pins. If it cannot be asked, assume that it does; the drain's timeout covers the rest. */

@@ -15,9 +15,10 @@ import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import type { Commands } from '../commands.ts'
 import type { CellServiceInit } from '../init.ts'
-import type { Parting, RemovalHooks } from '../types.ts'
+import type { Leaving, Parting, RemovalHooks, Terms } from '../types.ts'
 import { addressees, certifiedName, hasVote, currentMembers, unknownMember } from './membership-queries.ts'
 import type { CellRoster } from './roster.ts'
+import { listHalfRemoved } from './unfinished.ts'
 import { comesTrue, READ_TIMEOUT_MS, until, waitForJoiner } from './waiting.ts'
 
 /** How long a command waits for the chain to stop counting on a member that need not be waited for, or will sleep. */
@@ -27,7 +28,7 @@ const DEPARTURE_TIMEOUT_MS = 30_000
 /** Taking a leader's vote needs a transfer, perhaps an election, and several commits in turn. */
 const HAND_OVER_TIMEOUT_MS = 3 * READ_TIMEOUT_MS
 
-export interface RemovalsInit extends Pick<CellServiceInit, 'membership' | 'chain'> {
+export interface RemovalsInit extends Pick<CellServiceInit, 'membership' | 'chain' | 'guard'> {
   roster: CellRoster
   tree: () => Tree
   /** @throws {CodedError} if this node is not taking part in its cell */
@@ -42,10 +43,11 @@ export interface RemovalsInit extends Pick<CellServiceInit, 'membership' | 'chai
  * come in one order, and each can be repeated after a crash:
  *
  * 1. The node must be of this cell, and the cell must keep a quorum without it.
- * 2. The cell stores its roster if it has none yet, so that the member's rights and certificate outlast the member.
- * 3. The chain stops counting on the member, while the member can still sign that.
- * 4. The cell takes the vote. For a member that leaves, the same commit passes its last rights on.
- * 5. `member rm` revokes the key. This comes last, or a cell of two would lose its quorum.
+ * 2. Every feature hands in what only the node has, and the node stays if some of that would be lost.
+ * 3. The cell stores its roster if it has none yet, so that the member's rights and certificate outlast the member.
+ * 4. The chain stops counting on the member, while the member can still sign that.
+ * 5. The cell takes the vote. For a member that leaves, the same commit passes its last rights on.
+ * 6. `member rm` revokes the key. This comes last, or a cell of two would lose its quorum.
  *
  * Every member then hears of the result through `CellRoster.events`.
  */
@@ -56,7 +58,7 @@ export class Removals {
     this.#init = init
   }
 
-  async remove(peerId: string, reason: string, parting: Parting = 'removed', hooks?: RemovalHooks): Promise<void> {
+  async remove(peerId: string, reason: string, parting: Parting, hooks: RemovalHooks): Promise<string[]> {
     const { membership, running, roster } = this.#init
     const { cell, commands } = running()
     await cell.read(READ_TIMEOUT_MS)
@@ -64,25 +66,37 @@ export class Removals {
     const member = memberOf(this.#tree, peerId)
     const isMember = member !== undefined && (member.status !== 'removed' || hasVote(cell.configuration, member.id))
     if (isMember) await this.#requireDispensable(peerId)
-    // A node that is away needs the certificate of an issuer to recognise those whom that issuer has admitted.
-    await roster.start()
-    // The reason of `leave` would pass on the rights of a key that may be stolen.
-    if (isMember) await this.#takeVote(peerId, reason === LEFT ? `removed (${reason})` : reason, parting, hooks)
-    await hooks?.settle()
-    await commands.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
+    const isAsked = parting === 'removed' || parting === 'lost'
+    return this.#guarded(peerId, isAsked && { isLost: parting === 'lost', signal: hooks.signal }, async () => {
+      // A voter may have failed during a long hand-in.
+      if (isMember && isAsked) await this.#requireQuorumWithout(peerId)
+      // A node that is away needs the certificate of an issuer to recognise those whom that issuer has admitted.
+      await roster.start()
+      // The reason of `leave` would pass on the rights of a key that may be stolen.
+      if (isMember) await this.#takeVote(peerId, reason === LEFT ? `removed (${reason})` : reason, parting, hooks)
+      await hooks.settle?.()
+      await commands.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
+    })
   }
 
-  async requireMayLeave(): Promise<void> {
-    await this.#init.running().cell.read(READ_TIMEOUT_MS)
-    await this.#requireDispensable(this.#init.membership.self.peerId)
+  async requireMayLeave(terms: Terms): Promise<void> {
+    const { membership, running, guard } = this.#init
+    const { peerId } = membership.self
+    await running().cell.read(READ_TIMEOUT_MS)
+    await this.#requireDispensable(peerId)
+    // The node goes on working during the drain.
+    if (this.#mayHaveData(peerId)) await (await (await guard()).clear(peerId, terms)).cancel()
   }
 
-  async leave(): Promise<void> {
+  leave(how: Leaving | 'at once'): Promise<string[]> {
     const { membership, roster } = this.#init
     const { peerId } = membership.self
-    await this.#requireDispensable(peerId)
-    await roster.start()
-    await this.#takeVote(peerId, LEFT, 'removed')
+    const go = async (): Promise<void> => {
+      await this.#requireDispensable(peerId)
+      await roster.start()
+      await this.#takeVote(peerId, LEFT, 'removed')
+    }
+    return how === 'at once' ? this.#guarded(peerId, false, go) : this.#guarded(peerId, how, () => how.drainThen(go))
   }
 
   async setSleeps(peerId: string, on: boolean): Promise<void> {
@@ -101,6 +115,27 @@ export class Removals {
     await commands.submit(requestOf(memberSleeps, { peerId, on }))
     if (!on) return
     await until(() => !hasVote(cell.configuration, member.id), 'the vote was not handed over yet', HAND_OVER_TIMEOUT_MS)
+  }
+
+  /** @param terms - false if the node is not to be asked @returns what was given up */
+  async #guarded(peerId: string, terms: Terms | false, change: () => Promise<void>): Promise<string[]> {
+    const isAsked = terms !== false && this.#mayHaveData(peerId)
+    const clearance = isAsked ? await (await this.#init.guard()).clear(peerId, terms) : undefined
+    try {
+      await change()
+    } catch (error) {
+      await clearance?.cancel()
+      throw error
+    }
+    return clearance?.givenUp ?? []
+  }
+
+  /** A node that has left, or whose removal is being repeated, has been asked before. One of another cell loses nothing. */
+  #mayHaveData(peerId: string): boolean {
+    const { membership, roster } = this.#init
+    const entry = roster.entry(peerId)
+    if (entry === undefined) return membership.member(peerId)?.cell === membership.self.cell
+    return entry.status === 'active' && !listHalfRemoved(this.#tree).includes(peerId)
   }
 
   /** Every cell may refuse the nodes of a former operator, because nobody else can. @throws {CodedError} E_MEMBER_UNKNOWN */
@@ -176,7 +211,9 @@ export class Removals {
     throw new CodedError(
       'E_MEMBER_NEEDED',
       `the cell would have no quorum without the vote of ${this.#nameOf(peerId)}, because this node does not reach ${away.join(', ')}`,
-      { hint: 'start the voters that are away, or first run `kairos member rm NAME` for one that is lost for good' },
+      {
+        hint: 'start the voters that are away, or first run `kairos member rm NAME --lost` for one that is lost for good',
+      },
     )
   }
 
@@ -187,14 +224,14 @@ export class Removals {
       // An interrupted departure is repeated although the node is no member any more.
       const isWaitedFor = (): boolean =>
         memberOf(this.#tree, peerId)?.status !== 'removed' &&
-        (parting === 'replaced' || (parting === 'removed' && reaches(peerId) && this.#carriesChain(peerId)))
+        (parting === 'replaced' || (parting !== 'stolen' && reaches(peerId) && this.#carriesChain(peerId)))
       const isReleased = await this.#release(peerId, isWaitedFor()).catch((error: unknown) => {
         if (isWaitedFor()) throw error
         return false
       })
       if (!isReleased) log.warn('a member is removed that the chain may still need', { peerId })
     }
-    await hooks?.confirm()
+    await hooks?.confirm?.()
     const { raftId } = await commands.submit({ type: 'member-remove', peerId, reason })
     if (raftId === undefined) return
     if (await comesTrue(() => !hasVote(cell.configuration, raftId), HAND_OVER_TIMEOUT_MS)) return
@@ -221,7 +258,7 @@ export class Removals {
     return (await chain()?.release(peerId, AbortSignal.timeout(ms), isRequired)) ?? true
   }
 
-  /** Undoes step 3 of an interrupted command. The leader holds a member back again if it has not caught up. */
+  /** Undoes step 4 of an interrupted command. The leader holds a member back again if it has not caught up. */
   async #withdrawRelease(peerId: string): Promise<void> {
     if (memberOf(this.#tree, peerId)?.leaving)
       await this.#init.running().commands.submit({ type: 'member-leaving', peerId, until: 0 })

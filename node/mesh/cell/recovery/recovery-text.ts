@@ -32,7 +32,7 @@ export function nextStepsText({ cell, generation, leftBehind, revoked }: Recover
   const lines = [
     'Start this node with `kairos up` or `kairos run`, and add members with `kairos invite`.',
     'Check `kairos share ls`, end what you had withdrawn without this node, and run `kairos share confirm`.',
-    open.length > 0 && 'Revoke each old member that is lost for good with `kairos member rm NAME`.',
+    open.length > 0 && 'Revoke each old member that is lost for good with `kairos member rm NAME --lost`.',
     open.length > 0 && 'To bring an old member back, run `cell rejoin` there before you start it.',
     'If the mesh has other operators, they must accept the new generation by a motion:',
     `  validator move generation ${cell} ${generation} --member ${self}`,

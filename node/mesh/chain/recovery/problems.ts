@@ -90,8 +90,8 @@ export function obstacleText(
     }
     case 'absent':
       return phrase(
-        `${named(obstacle.key).name} of cell ${cell} does not take part: start it, or remove it with \`kairos member rm\``,
-        command('member rm', [peerIdOf(obstacle.key)], {
+        `${named(obstacle.key).name} of cell ${cell} does not take part: start it, or remove it with \`kairos member rm --lost\``,
+        command('member rm', [peerIdOf(obstacle.key), '--lost'], {
           if: 'lost',
           ...(cell !== own && { on: 'cells', names: [cell] }),
         }),

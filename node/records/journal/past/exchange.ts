@@ -5,6 +5,7 @@ import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
+import type { Loss } from '../../../base/host/departure.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { servePeer } from '../../../base/http/peer-route.ts'
 import type { DocumentOf, ParamsOf } from '../../../base/http/route.ts'
@@ -85,26 +86,32 @@ export class Exchange {
     await this.#past.adopt(this.#isFellow(peer) ? wanted : few)
   }
 
-  /**
-   * Has another full node take all that this one has.
-   *
-   * @returns false if none is connected
-   * @throws why none of those that could has done so
-   */
-  async handOver(signal: AbortSignal): Promise<boolean> {
-    let failure: unknown
+  /** Copies the journals of a node that goes. If that is this node, another full node copies them. */
+  async save(peerId: string, signal: AbortSignal): Promise<Loss[]> {
+    const { membership } = this.#node
+    try {
+      if (peerId === membership.self.peerId) await this.#handOver(signal)
+      else await unlessAborted(this.takeFrom(peerIdFromString(peerId)), signal)
+      return []
+    } catch (error) {
+      signal.throwIfAborted()
+      const name = membership.member(peerId)?.name ?? peerId
+      const message = `no member has taken the journals of ${name}: ${messageOf(error)}`
+      return [{ code: codeOf(error), message, remedy: 'try again' }]
+    }
+  }
+
+  async #handOver(signal: AbortSignal): Promise<void> {
+    let failure: unknown = new CodedError('E_PEER_UNREACHABLE', 'no other full node is connected')
     for (const peer of this.#node.network.libp2p.getPeers().filter((one) => this.#isFellow(one))) {
       try {
         while (!(await callNode(this.#node, peer, takeJournals, {}, { signal }))) continue
-        return true
+        return
       } catch (error) {
         failure = error
       }
     }
-    if (failure === undefined) return false
-    throw new CodedError(codeOf(failure), `no member has taken the journals of this node: ${messageOf(failure)}`, {
-      hint: 'try again; with --no-drain, the entries that only this node has are lost',
-    })
+    throw failure
   }
 
   /** Asks a node, the full nodes of this cell and the witnesses what they have of that node at some time. */

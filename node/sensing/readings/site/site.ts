@@ -2,8 +2,11 @@ import { hasHandedOver } from '../../../../consensus/cell-state/index.ts'
 import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { counted } from '../../../base/cli/text.ts'
+import type { Going, Loss } from '../../../base/host/departure.ts'
 import { DiskRoom, spaceAt } from '../../../base/storage/disk-room.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
+import { isFellow, isOfCell } from '../../../mesh/membership/index.ts'
 import type { ReadingsConfig } from '../config.ts'
 import type { Terms } from '../format/root.ts'
 import { AcceptanceClock } from './acceptance-clock.ts'
@@ -26,7 +29,7 @@ export class Site {
   readonly #changes = new Semaphore(1)
   /** One portion of readings is in memory at a time. */
   readonly #handIns = new Semaphore(1)
-  /** The calls of `handInAndLeave` that have not failed. */
+  /** The departures of this node that are under way or done. */
   #departures = 0
 
   constructor(ports: SitePorts, config: ReadingsConfig, init: Pick<KeptSignalInit, 'stopped' | 'onCount'>) {
@@ -75,34 +78,28 @@ export class Site {
     })
   }
 
-  async handInAll(signal: AbortSignal): Promise<void> {
+  async handInAll({ signal, ifStays }: Going): Promise<Loss[]> {
+    if (ifStays !== undefined) {
+      ifStays.defer(() => void this.#departures--)
+      this.#departures++
+    }
+    const [losses, { self }] = [[] as Loss[], this.#ports.node.membership]
     for (const [name, kept] of this.signals)
       try {
         if (kept.readings > 0) await kept.handInNow(signal)
-      } catch (cause) {
-        if (codeOf(cause) !== 'E_CONTENT_NOT_FOUND') throw cause
-        // A successor sees only the message, so the way out is part of it.
-        const forget = `kairos signal forget ${name} ${this.#ports.node.membership.self.peerId}`
-        const advice = `start the members that are away; if it is lost, \`${forget}\` deletes all that the cell holds of them`
-        throw new CodedError('E_CONTENT_NOT_FOUND', `a block of the kept readings is missing; ${advice}`, { cause })
-      }
-  }
-
-  async handInAndLeave(leave: () => Promise<void>, signal: AbortSignal): Promise<void> {
-    this.#departures++
-    try {
-      await this.handInAll(signal).catch((cause: unknown) => {
+      } catch (error) {
         signal.throwIfAborted()
-        throw new CodedError(codeOf(cause), `the cell does not accept the readings of this node: ${messageOf(cause)}`, {
-          cause,
-          hint: '`kairos doctor` says what to do; `kairos leave --no-drain` gives these readings up',
+        const isMissing = codeOf(error) === 'E_CONTENT_NOT_FOUND'
+        const why = isMissing ? 'a block of the kept readings is missing' : messageOf(error)
+        losses.push({
+          code: codeOf(error),
+          message: `the cell does not take ${counted(kept.readings, 'reading')} of ${name} from ${self.name}: ${why}`,
+          remedy: isMissing
+            ? `start the members that are away; if the block is lost, \`kairos signal forget ${name} ${self.peerId}\` deletes all that the cell holds of the signal`
+            : `\`kairos doctor\` on ${self.name} says what to do`,
         })
-      })
-      await leave()
-    } catch (error) {
-      this.#departures--
-      throw error
-    }
+      }
+    return losses
   }
 
   /** @throws {CodedError} E_NOT_KEPT */
@@ -148,15 +145,30 @@ export class Site {
   }
 
   #requireOpen(): void {
-    if (this.#departures > 0)
-      throw new CodedError('E_OUTCOME_UNKNOWN', 'this node is leaving, so the readings may not reach its cell', {
-        hint: 'send them to another node',
-      })
+    if (this.#departures > 0 || this.#isRemoved())
+      throw new CodedError(
+        'E_OUTCOME_UNKNOWN',
+        'this node is leaving or was removed, so the readings may not reach its cell',
+        {
+          hint: 'send them to another node',
+        },
+      )
     const { cellState, membership } = this.#ports.node
     if (cellState === undefined || !hasHandedOver(cellState.tree, membership.self.peerId)) return
     throw new CodedError('E_OUTCOME_UNKNOWN', 'this node has been replaced, so the readings may not reach its cell', {
       hint: suggest`send them to its successor, which \`kairos status\` names; if that has failed, run ${RECOVER}`,
     })
+  }
+
+  /** A full node of the cell has said so, and none has admitted this node. */
+  #isRemoved(): boolean {
+    const { refusals, membership, network } = this.#ports.node
+    const isRefused = refusals
+      .ofThisNode()
+      .some(
+        ({ code, peerId = '' }) => code === 'E_CERT_REVOKED' && isFellow(membership.self, membership.member(peerId)),
+      )
+    return isRefused && !network.libp2p.getPeers().some((peer) => isOfCell(membership, peer, ['full']))
   }
 
   /** The backlog has already counted the bytes. */

@@ -179,7 +179,7 @@ describe('doctor on pins', () => {
       { census: { lacking: [{ ...first, has: 0, gap: 'failed', holders: ['bob'], sleepers: ['laptop'] }] } as never },
       {},
       /has 0 \(not counting laptop, which may sleep\), because it failed on bob$/,
-      /what repair will do; wake laptop, .* `kairos member rm laptop` if it is lost for good$/,
+      /what repair will do; wake laptop, .* `kairos member rm laptop --lost` if it is lost for good$/,
     ],
     [
       'repair off at the leader',

@@ -64,6 +64,7 @@ describe('the removal of another member', () => {
       tree: () => replica.tree,
       running: () => ({ cell, commands: { submit: (request) => replica.run(request) } }),
       reaches: () => true,
+      guard: async () => ({ clear: async () => ({ givenUp: [], cancel() {} }) }),
     })
     return { replica, removals }
   }
@@ -81,7 +82,7 @@ describe('the removal of another member', () => {
 
   it('never counts as a departure, which would pass on its rights', async () => {
     const { replica, removals } = cellOfTwo()
-    await removals.remove(other, LEFT)
+    await removals.remove(other, LEFT, 'removed', {})
     expect(memberOf(replica.tree, other)).to.include({ status: 'removed', reason: 'removed (left)' })
   })
 })

@@ -26,7 +26,7 @@ export class SettingsDialog extends Dialog {
     const ask = { loss, verb: t('Erase now') }
     const leave = () => Promise.all([endNotifications(), phone.call('leave')]).then(() => this.close())
     return html`<p>
-        ${withCommands(t('Its name is `{0}`. If it is lost, run `kairos folder unshare FOLDER {0}` and `kairos member rm {0}` at home.', name))}
+        ${withCommands(t('Its name is `{0}`. If it is lost, run `kairos folder unshare FOLDER {0}` and `kairos member rm {0} --lost` at home.', name))}
       </p>
       ${installation()}
       <push-switch .call=${push}></push-switch>

@@ -150,9 +150,11 @@ export const deMesh = {
   'Draining has ended. The other members hold its copies.':
     'Das Leeren ist beendet. Die anderen Mitglieder halten seine Kopien.',
   'It is lost for good…': 'Er ist für immer verloren …',
-  'That content will be lost.': 'Dieser Inhalt geht verloren.',
-  'It was not removed. Drain it while it runs, and wait until draining has ended.':
-    'Er wurde nicht entfernt. Bitte leeren, solange er läuft, und warten, bis das Leeren beendet ist.',
+  'Remove it anyway…': 'Trotzdem entfernen …',
+  'That data will be lost.': 'Diese Daten gehen verloren.',
+  'Whatever it cannot hand in will be lost.': 'Was er nicht übergeben kann, geht verloren.',
+  'It was not removed. Let it run and save that data, or give the data up.':
+    'Er wurde nicht entfernt. Bitte laufen lassen und diese Daten sichern, oder die Daten aufgeben.',
   'It becomes {0} at the next start.': 'Beim nächsten Start wird daraus {0}.',
   'The node now writes its log from the level {0} on, until it stops.':
     'Der Knoten schreibt sein Protokoll nun ab der Stufe {0}, bis er anhält.',

@@ -88,8 +88,8 @@ export const dePhone = {
   'Change `.kairosignore` at home and try again, or upload the file under another name.':
     'Zu Hause `.kairosignore` ändern und noch einmal versuchen, oder die Datei unter einem anderen Namen hochladen.',
   'The transfer was stopped.': 'Die Übertragung wurde angehalten.',
-  'Its name is `{0}`. If it is lost, run `kairos folder unshare FOLDER {0}` and `kairos member rm {0}` at home.':
-    'Es heißt `{0}`. Wenn es verloren geht, zu Hause `kairos folder unshare ORDNER {0}` und `kairos member rm {0}` ausführen.',
+  'Its name is `{0}`. If it is lost, run `kairos folder unshare FOLDER {0}` and `kairos member rm {0} --lost` at home.':
+    'Es heißt `{0}`. Wenn es verloren geht, zu Hause `kairos folder unshare ORDNER {0}` und `kairos member rm {0} --lost` ausführen.',
   'This erases the key and the offline copies. The folder itself stays as it is.':
     'Das löscht den Schlüssel und die Offline-Kopien. Der Ordner selbst bleibt, wie er ist.',
   'Files that are not uploaded yet: {0}.': 'Noch nicht hochgeladene Dateien: {0}.',

@@ -133,11 +133,9 @@ function endingOf({ kind, name, audience, ending }: ShareRow, shown: string): En
       }
     case 'member rm':
       return {
-        loss: t(
-          '{0} permanently loses its vote and its membership. To rejoin, it needs a new key and a ticket.',
-          shown,
-        ),
-        work: () => post<typeof removePeer>('/api/v1/peers/rm', { peer: subject }),
+        // A node that waits for its confirmation cannot connect, so it cannot be asked.
+        loss: `${t('{0} permanently loses its vote and its membership. To rejoin, it needs a new key and a ticket.', shown)} ${t('Whatever it cannot hand in will be lost.')}`,
+        work: () => post<typeof removePeer>('/api/v1/peers/rm', { peer: subject, lost: true }),
       }
     case 'folder hosts':
       return { loss: released, work: () => post(folderPath(subject, 'hosts'), { with: [] } as never, 'PUT') }

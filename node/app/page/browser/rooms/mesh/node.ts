@@ -113,7 +113,7 @@ export default class NodeDialog extends Dialog {
       ${this.#doing.button(draining ? t('Stop draining') : t('Drain'), () => post<typeof drainMember>(path, { peer }))}`
   }
 
-  /** The node refuses to remove the only copy of a pin. Only then may the person give up that content. */
+  /** The node refuses a removal that may lose data, and names it. Only then may the person give that data up. */
   #removal({ peerId: peer, name, isConnected }: MeshNode): TemplateResult {
     const { error } = this.#doing
     const button = (label: string, loss: string, lost: boolean) => {
@@ -128,9 +128,10 @@ export default class NodeDialog extends Dialog {
       '{0} permanently loses its vote and its membership. To rejoin, it needs a new key and a ticket.',
       name,
     )
-    return error?.code === 'E_MEMBER_ONLY_COPY' && !isConnected
-      ? button(t('It is lost for good…'), `${ended(error.message)} ${t('That content will be lost.')} ${loss}`, true)
-      : button(t('Remove…'), loss, false)
+    const careful = button(t('Remove…'), loss, false)
+    if (error?.code !== 'E_MEMBER_ONLY_COPY') return careful
+    const label = isConnected ? t('Remove it anyway…') : t('It is lost for good…')
+    return html`${careful} ${button(label, `${ended(error.message)} ${t('That data will be lost.')} ${loss}`, true)}`
   }
 }
 
