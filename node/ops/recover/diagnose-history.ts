@@ -146,7 +146,7 @@ export function adviseOnExport({ counts: { pin, name, key, token }, revoked, man
   const check = manual.length > 0 ? `check ${nameManual(manual)}, and repeat what you still want; ` : ''
   if (revoked.length === 0)
     return suggest`${check}when your devices have sent their files again and nothing is missing, ${discard}`
-  return suggest`${check}revoke ${someOf(revoked)} with ${command('member rm', ['NAME'], { if: 'lost' })}, and --stolen after a theft (${bring} revokes those that the cell does not know), or ${discard}`
+  return suggest`${check}revoke ${someOf(revoked)} with ${command('member rm', ['NAME', '--lost'], { if: 'lost' })}, and --stolen after a theft (${bring} revokes those that the cell does not know), or ${discard}`
 }
 
 /** Carries out `--import` and `--discard`. */

@@ -71,7 +71,7 @@ function planExit(one: Unfinished, isSelf: boolean): Plan {
   if (isSelf || kind === 'orphaned')
     return stuck(
       problem,
-      suggest`To keep ${name}, stop it and run ${command('cell rejoin', [], { ...onNodes(peerId), needs: 'stop' })} there. To revoke it, run ${command('member rm', [peerId], { on: isSelf ? 'fellow' : 'here', if: 'lost' })} on another member.`,
+      suggest`To keep ${name}, stop it and run ${command('cell rejoin', [], { ...onNodes(peerId), needs: 'stop' })} there. To revoke it, run ${command('member rm', [peerId, '--lost'], { on: isSelf ? 'fellow' : 'here', if: 'lost' })} on another member.`,
     )
   return planOf({
     problems: [problem],
