@@ -169,6 +169,21 @@ describe('a node that goes', function () {
     }
   })
 
+  it('hands in its writes to registers, and is not taken to have none while it is off', async () => {
+    await enter('--role', 'light', '--allow', 'reg.write')
+    await mesh.did('desk', 'space', 'create', 'crew')
+    await mesh.succeeds('old', 'reg', 'set', 'crew/plan', 'north')
+    await mesh.end('desk')
+    await mesh.did('old', 'reg', 'set', 'crew/plan', 'south')
+    await mesh.end('old')
+    await mesh.run('desk')
+    assert.match(await type('desk', 'member rm old'), /cannot know whether it has writes to registers/)
+    await mesh.run('old')
+    await mesh.connect('old', 'desk')
+    await mesh.did('desk', 'member', 'rm', 'old')
+    assert.match(await mesh.did('desk', 'reg', 'get', 'crew/plan'), /south/)
+  })
+
   it('hands in the adds that wait for the cell', async () => {
     await enter(...LIGHT)
     await mesh.end('desk')

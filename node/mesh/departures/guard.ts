@@ -1,6 +1,7 @@
 // The side of the full node that removes another node, or leaves.
 import { rosterEntry } from '../../../consensus/cell-state/index.ts'
 import { command, suggest } from '../../../protocols/shared/advice.ts'
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { printable } from '../../base/cli/text.ts'
 import type { Going, Loss } from '../../base/host/departure.ts'
@@ -13,6 +14,8 @@ import { handIn, stay } from './peer-routes.ts'
 const DIAL_MS = 5000
 /** The node goes on by itself some time after its answer, so it is asked again if that is older than this. */
 const FRESH_MS = 30_000
+/** A node that is removed as lost may be in the wrong hands, and must not hold its removal up for longer. */
+const LOST_MS = 120_000
 const MAX_NAMED = 6
 
 interface Answer {
@@ -21,7 +24,15 @@ interface Answer {
 }
 
 /** @see DepartureGuard.clear */
-export async function clear(node: NodeContext, peerId: string, { isLost, signal }: Terms): Promise<Clearance> {
+export async function clear(node: NodeContext, peerId: string, { isLost, signal: asked }: Terms): Promise<Clearance> {
+  const member = isLost && peerId !== node.membership.self.peerId ? node.membership.recall(peerId) : undefined
+  // Nothing that an unconfirmed node says may be believed.
+  if (member !== undefined && node.membership.isHeldBack(member))
+    return {
+      givenUp: [printable(`${member.name} is not confirmed, so it was not asked for its data`)],
+      cancel: async () => {},
+    }
+  const signal = member === undefined ? asked : anySignal([asked, AbortSignal.timeout(LOST_MS)])
   const going = { signal, ifStays: new AsyncDisposableStack() }
   const cancel = (): Promise<void> => going.ifStays.disposeAsync()
   try {
@@ -37,6 +48,8 @@ export async function clear(node: NodeContext, peerId: string, { isLost, signal 
     if (losses.length > 0 && !isLost) throw refusalOf(node, peerId, losses)
     return { givenUp: losses.map(({ message }) => printable(message)), cancel }
   } catch (error) {
+    if (signal.aborted && !asked.aborted)
+      return { givenUp: [printable(`${member!.name} has not handed in all its data within two minutes`)], cancel }
     await cancel()
     throw error
   }

@@ -33,6 +33,7 @@ export const DEEDS: Readonly<Record<string, string>> = {
   'collectives/start': 'Starting a collective',
   'collectives/stop': 'Stopping a collective',
   'collectives/update': 'Updating a collective',
+  'copies/verify': 'Verifying all copies of a pin',
   'data/add': 'Registering a data set',
   'data/confirm': 'Confirming what a data set has spent',
   'data/rm': 'Withdrawing a data set',

@@ -11,6 +11,8 @@ const RULE = { hear: ['reg.read', 'reg.write'], publish: ['reg.write'] }
 
 export interface Registers {
   listShared(): Shared[]
+  /** Has another full node of the cell copy this node's entries. @returns the number of spaces in which it lacks some */
+  handIn(signal: AbortSignal): Promise<number>
 }
 
 /** Values that several cells write, also offline. Concurrent writes stay visible until somebody resolves them. */
@@ -29,6 +31,15 @@ export const registers: Feature<Registers> = defineFeature<Registers>({
   gossip: (meshId, cell) => [registersTopic(meshId), cellRegistersTopic(meshId, cell)],
   shared: async (node) =>
     (await node.store('registers').has(USED_KEY)) ? (await node.load(registers)).listShared() : [],
+  departure: {
+    mayHold: { what: 'writes to registers that no other node has', need: ['reg.write'] },
+    async handIn(node, { signal }) {
+      const isUsed = await node.store('registers').has(USED_KEY)
+      if (!isUsed || (await (await node.load(registers)).handIn(signal)) === 0) return []
+      const message = `${node.membership.self.name} has writes to registers that no full node of its cell has confirmed`
+      return [{ message, remedy: 'stop writing to the registers, and repeat the command' }]
+    },
+  },
   service: () => import('./service.ts'),
   onDemand: {
     paths: ['/api/v1/registers', '/api/v1/spaces'],

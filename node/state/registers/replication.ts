@@ -3,6 +3,7 @@ import type { PeerId } from '@libp2p/interface'
 import { gossipCodec, MAX_ASKED, type SpaceDefinition } from '../../../protocols/registers/index.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
+import { memberId } from '../../../protocols/shared/peer-id.ts'
 import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { ACCEPT, ignore, reject, type Verdict } from '../../../protocols/shared/verdict.ts'
@@ -29,6 +30,8 @@ const RECEIVED_BYTES = { ratePerSecond: 327_680, burst: 1_048_576 }
 const CATCH_UP_MS = 2000
 /** A site gives its full nodes this long to store an entry that it has heard at the same time. */
 const MEET_MS = 1000
+/** A node that goes looks this often, and this far apart, whether its entries have arrived. */
+const [HAND_IN_ROUNDS, HAND_IN_MS] = [30, 500]
 
 /** Keeps this node's replicas equal to those of its neighbours (protocols/registers/spec.md). */
 export class Replication {
@@ -133,6 +136,25 @@ export class Replication {
     // Any other cell may have begun to share a space.
     const chosen = [...near.slice(0, count), ...far.slice(0, Math.max(1, count - near.length))]
     await unlessSlow(chosen.map((peer) => this.#pull(peer)))
+  }
+
+  /** @see Registers.handIn */
+  async handIn(signal: AbortSignal): Promise<number> {
+    const { cell } = this.#node.membership.self
+    const fellow = pickOtherFullNode(this.#node, cell)
+    let open = this.#spaces.all().filter(({ writers }) => writers.includes(cell))
+    for (let round = 0; fellow !== undefined && open.length > 0 && round < HAND_IN_ROUNDS; round++) {
+      if (round > 0) await delay(HAND_IN_MS, undefined, { signal })
+      const peer = memberId(fellow)
+      // The digests are equal only if this node has the other's entries too.
+      await this.#pull(peer)
+      const theirs = (await spacesOf(this.#askerOf(peer))).map(
+        ({ definition, digest }) => `${definition.name} ${toHex(digest)}`,
+      )
+      open = open.filter(({ name, replica }) => !theirs.includes(`${name} ${replica.tree.digest('')}`))
+      for (const space of open) this.announce(space)
+    }
+    return open.length
   }
 
   /** Learns whether the other writers have removed a space that is about to be created, so that it gets their generation. */

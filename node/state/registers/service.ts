@@ -49,7 +49,7 @@ export function create(node: NodeContext): RunningFeature<Registers> {
     ({ replica }) => replica.waitingCount,
   )
   return {
-    provides: { listShared: () => listShared(node, spaces.all()) },
+    provides: { listShared: () => listShared(node, spaces.all()), handIn: (signal) => replication.handIn(signal) },
     async start() {
       await spaces.load()
       replication.start()

@@ -120,7 +120,8 @@ export class NamesMember {
       versions: async () => versions,
     })
     const ipns = { about: () => ({}), onSet: async () => undefined }
-    this.#handlers = changing(routes, { node: this.node, inCell: () => this.names, ipns })
+    const resolver = { parts: (name) => [this.node.membership.self.cell, name] }
+    this.#handlers = changing(routes, { node: this.node, inCell: () => this.names, ipns, resolver })
     cell.listeners.add(this.#changed)
   }
 

@@ -124,7 +124,8 @@ export class Removals {
     try {
       await change()
     } catch (error) {
-      await clearance?.cancel()
+      // A repeated command does not ask a half-removed node again, so that one must not acknowledge more.
+      if (this.#mayHaveData(peerId)) await clearance?.cancel()
       throw error
     }
     return clearance?.givenUp ?? []
