@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { fail, must, ROOT, say } from './tools.ts'
 
-const OLD_MAJOR = 22
+const REQUIRED_MAJOR = 26
 const READY_MS = 60_000
 
 /** An epoch that the node exported, and the mesh that it is of. */
@@ -13,14 +13,14 @@ export interface Exported {
   readonly meshId: string
 }
 
-/** Runs the installed command as a person does, under the oldest Node that is found. */
+/** Runs the installed command as a person does. */
 export async function checkCommand(app: string): Promise<Exported> {
-  const node = oldNode() ?? process.execPath
+  checkRefusal(app)
+  const node = process.execPath
   const kairos = (...args: string[]): SpawnSyncReturns<string> =>
     spawnSync(node, kairosArgs(app, args), { encoding: 'utf8', timeout: READY_MS })
   const version = JSON.parse(must(kairos('version', '--json')).stdout) as { node: string }
-  say(`kairos version: Node ${version.node}, started by ${must(spawnSync(node, ['--version'])).stdout.trim()}`)
-  if (Number(version.node.split('.')[0]) < 24) fail(`it runs on Node ${version.node}, not on the bundled one`)
+  say(`kairos version: Node ${version.node}`)
   must(kairos('init', '--name', 'packed', '--profile', 'test'))
   const { stop, output } = await start(node, kairosArgs(app, ['run']))
   try {
@@ -81,16 +81,19 @@ async function until(attempt: () => SpawnSyncReturns<string>): Promise<void> {
   must(done)
 }
 
-/** The first Node of the path that is too old to run the build itself. */
-function oldNode(): string | undefined {
+/** Runs the command under the first Node of the path that is too old for it. */
+function checkRefusal(app: string): void {
   const places = (process.env['PATH'] ?? '').split(delimiter).filter((place) => !place.includes('node_modules'))
   const candidates = places.map((place) => join(place, 'node')).filter((path) => existsSync(path))
   const old = candidates.find((path) => {
     const [major = 0] = spawnSync(path, ['--version'], { encoding: 'utf8' }).stdout.slice(1).split('.').map(Number)
-    return major < OLD_MAJOR
+    return major < REQUIRED_MAJOR
   })
-  if (old === undefined) say('NOT CHECKED: no Node older than 22 on the path, so nothing had to be re-executed')
-  return old
+  if (old === undefined) return say(`NOT CHECKED: the path has no Node before ${REQUIRED_MAJOR}, which must be refused`)
+  const { status, stderr } = spawnSync(old, kairosArgs(app, ['init']), { encoding: 'utf8' })
+  const isRefused = status !== 0 && stderr.includes(`Node ${REQUIRED_MAJOR}`) && !stderr.trim().includes('\n')
+  if (!isRefused || existsSync(join(app, 'home'))) fail(`${old} was not refused with one sentence: ${stderr}`)
+  say('an older Node is told what to install')
 }
 
 function kairosArgs(app: string, args: string[]): string[] {

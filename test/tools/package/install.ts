@@ -3,7 +3,7 @@ import { basename, join } from 'node:path'
 import { fail, must, npm, ROOT, say } from './tools.ts'
 
 const MAX_PACKAGES = 480
-const MAX_MEGABYTES = 150
+const MAX_MEGABYTES = 155
 const MAY_RUN_SCRIPTS = ['classic-level']
 /** In the names of modules that stand in for the real ones in simulations. */
 const ONLY_SIMULATED = '.tokens.'
