@@ -151,6 +151,12 @@ describe('names with versions', function () {
       ])
     })
 
+    it('keep their copies when their pin gets a label', async () => {
+      const cid = await add('few', 'few copies', '--rmin', '1', '--rmax', '1')
+      await did('desk', 'pin', 'add', cid, '--name', 'a label')
+      expect(await mesh.json('desk', 'pin', 'ls', cid)).to.include({ replicationMin: 1, replicationMax: 1 })
+    })
+
     it('are found by `pin ls --name`, each pin once', async () => {
       const cids = [await addTree('photos', 'first'), await addTree('photos', 'second')]
       await addTree('photos', 'first')

@@ -96,18 +96,17 @@ export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'
 export { ALSO_KEPT_FOR, isEpochPin, KEPT_FOR, withoutKey } from './marks/marks.ts'
 export { atArgument, atFlag, contentMeant, contentToRead, nameForAt } from './meant.ts'
+export { showNameHistory, resolveName } from './name-routes.ts'
 export {
   aboutName,
   historyPage,
   listedVersion,
-  showNameHistory,
   type HistoryPage,
   type NameHistoryDocument,
   type VersionRow,
   resolved,
-  resolveName,
   type Resolved,
-} from './name-routes.ts'
+} from './name-schemas.ts'
 export {
   changesMarks,
   cidsOfMark,

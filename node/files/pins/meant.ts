@@ -5,7 +5,8 @@ import type { Client } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { printable } from '../../base/cli/text.ts'
 import { readTime } from '../../base/cli/time-argument.ts'
-import { resolveName, type Resolved } from './name-routes.ts'
+import { resolveName } from './name-routes.ts'
+import { type Resolved } from './name-schemas.ts'
 
 /** Others may decide what a set name points to, so the node must still see that it is a name. */
 const forNode = (text: string, { kind, path }: Resolved): string => (kind === 'set' ? `@${text.trimStart()}` : path)

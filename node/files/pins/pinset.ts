@@ -13,7 +13,7 @@ import { importIntoCell } from './import/agreed-import.ts'
 import { ClaimEdit } from './claims/claim-edit.ts'
 import { claimsOn } from './claims/claims-on.ts'
 import { byAdding, claimOf, OWNER, withoutShortening } from './claims/claims.ts'
-import { asShown, namesOn } from './claims/version-claims.ts'
+import { besideVersions, asShown, namesOn } from './claims/version-claims.ts'
 import type { PinVersions } from './optional.ts'
 import { findPins, type FoundPins } from './pin-search.ts'
 import type {
@@ -87,7 +87,9 @@ export class AgreedPins {
     const own =
       added && (by === undefined ? new ClaimEdit(cell.tree).get(cid) : asStored(new ClaimEdit(cell.tree), cid))
     const asked = withoutShortening(request, claimOf(own, by ?? OWNER))
-    await (by === undefined ? addClaim(proposer, cid, asked, follows) : claimAs(proposer, by, cid, asked))
+    const isFirst = reachesVersions && claimOf(new ClaimEdit(cell.tree).get(cid), OWNER) === undefined
+    const claim = isFirst ? besideVersions(cell.tree, cid, asked) : asked
+    await (by === undefined ? addClaim(proposer, cid, claim, follows) : claimAs(proposer, by, cid, claim))
     if (reachesVersions) await versions?.extend(cid, asked, signal)
     await period.note(cid, asked.expires)
     return { ...this.#document(this.#known(cid)), ...(version && { version }) }

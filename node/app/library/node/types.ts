@@ -88,7 +88,7 @@ export interface HistoryOptions extends CallOptions {
 
 export type NameRow = DocumentOf<typeof listNames>['entries'][number]
 export type NameChange = DocumentOf<typeof revertName>
-export type { VersionRow } from '../../../files/pins/name-routes.ts'
+export type { VersionRow } from '../../../files/pins/name-schemas.ts'
 
 /** A file or directory of this machine. */
 export interface LocalPath {

@@ -3,6 +3,7 @@
 // a draft, so those must stay deterministic and must never change their effect.
 import { z } from 'zod'
 import {
+  askedOf,
   entries,
   MAX_CLAIMS,
   MAX_VALUE_BYTES,
@@ -21,7 +22,17 @@ import {
 } from '../../../../consensus/cell-state/index.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { claimsOn } from './claims-on.ts'
-import { described, isImplied, OWNER, VERSIONS, withOwnersJoined, type ClaimedPin, type Description } from './claims.ts'
+import {
+  described,
+  isImplied,
+  OWNER,
+  termsOf,
+  VERSIONS,
+  withOwnersJoined,
+  type ClaimedPin,
+  type Description,
+  type PinRequest,
+} from './claims.ts'
 import { givenMetadata } from '../marks/marks.ts'
 
 const claimSchema = z.strictObject({
@@ -80,6 +91,14 @@ export function namesOn(tree: Tree, cid: string, kind: Kind = ''): Generator<Ver
 export function termsOfVersions(tree: Tree, cid: string, kind: Kind = ''): Terms | undefined {
   const all = Array.from(firstOfEach(tree, cid, kind, BY_COPIES), ({ terms }) => terms)
   return all.length === 0 ? undefined : strongestTerms(all)
+}
+
+/** What a request leaves open stays as the versions with this content have it, so that a new claim raises nothing unasked. */
+export function besideVersions(tree: Tree, cid: string, request: PinRequest): PinRequest {
+  const terms = termsOfVersions(tree, cid)
+  if (terms === undefined) return request
+  const { mode: _mode, ...inherited } = termsOf({ ...terms, ...askedOf(request, terms) })
+  return { ...inherited, ...request }
 }
 
 /** People see the versions of added names as a part of the owner's claim, and each set name as a claim of its own. */

@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { showNameHistory, VersionRow } from '../../../../../files/pins/name-routes.ts'
+import type { showNameHistory } from '../../../../../files/pins/name-routes.ts'
+import type { VersionRow } from '../../../../../files/pins/name-schemas.ts'
 import { get } from '../../api.ts'
 import { bytes, count, exactDate } from '../../format.ts'
 import { Live } from '../../live.ts'
