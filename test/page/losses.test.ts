@@ -85,13 +85,14 @@ describe('the page where something could be lost', () => {
   })
 
   it('unpins what only a job keeps, if the person insists', async () => {
-    await did('add', stage.path('input.txt'))
+    const cid = (await did('add', '-Q', stage.path('input.txt'))).trim()
     await did('job', 'run', stage.path('answer.js'), '--input', `text=${stage.path('input.txt')}`)
     await looking.confirm(button('Unpin input.txt'))
     await sees('input.txt stays pinned')
-    await looking.page.getByRole('button', { name: 'copies of input.txt' }).click()
+    const nameless = `${cid.slice(0, 8)}…${cid.slice(-6)}`
+    await looking.page.getByRole('button', { name: `copies of ${nameless}` }).click()
     await looking.confirm(button('Unpin it anyway…'))
-    await sees('input.txt is unpinned.')
+    await sees(`${nameless} is unpinned.`)
   })
 
   it('cancels a job', async () => {
