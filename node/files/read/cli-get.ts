@@ -88,7 +88,7 @@ async function updateCopy(io: Io, client: Client, options: Parameters<typeof upd
     kept.length,
     MAX_KEPT_NAMED,
   )
-  io.stderr.write(`warning: kept, because no earlier get has written them as they are: ${printable(names)}\n`)
+  io.stderr.write(`warning: these files may hold your own work, so they were kept: ${printable(names)}\n`)
   io.note('To take the version’s files instead, move these away and run the command again.')
   if (needsFrom)
     io.note(printable(`No get has written ${output}. If it holds a stored version, name that version with --from.`))
