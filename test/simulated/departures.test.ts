@@ -143,10 +143,11 @@ describe('a node that goes', function () {
     const sensor = (async () => {
       for (let value = 1000.5; !isOver; value++, await delay(20)) if (await push(value)) acknowledged.push(value)
     })()
-    await delay(500)
+    await eventually('the sensor is at work', async () => acknowledged.length > 10)
     await mesh.did('desk', 'member', 'rm', 'old')
     isOver = true
     await sensor
+    // In virtual time, this outlasts the two minutes after which a node that stays takes readings again.
     await delay(130_000)
     assert.equal(await push(1), false)
     const text = await exported()
