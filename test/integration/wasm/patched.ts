@@ -3,20 +3,34 @@ import { builtModule, type FILES } from '../../unit/wasm/built.ts'
 
 type Edit = (text: string) => string
 
-const disassembled: Partial<Record<keyof typeof FILES, { text: string; features: number }>> = {}
+const { Features } = binaryen
+/** The built modules list no features, and binaryen refuses what it has not been told of. */
+const FEATURES =
+  Features.SIMD128 |
+  Features.BulkMemory |
+  Features.BulkMemoryOpt |
+  Features.SignExt |
+  Features.MutableGlobals |
+  Features.NontrappingFPToInt |
+  Features.ReferenceTypes |
+  Features.Multivalue
+
+const disassembled: Partial<Record<keyof typeof FILES, string>> = {}
 
 function disassemble(name: keyof typeof FILES) {
-  const built = binaryen.readBinary(builtModule(name))
-  const result = { text: built.emitText(), features: built.getFeatures() }
+  const built = binaryen.readBinary(builtModule(name), FEATURES)
+  const text = built.emitText()
   built.dispose()
-  return result
+  return text
 }
 
 /** The built module with its text edited. */
 export function patched(name: keyof typeof FILES, ...edits: readonly Edit[]): Uint8Array {
   const built = (disassembled[name] ??= disassemble(name))
-  const changed = binaryen.parseText(edits.reduce((text, edit) => edit(text), built.text))
-  changed.setFeatures(built.features)
+  const changed = binaryen.parseText(
+    edits.reduce((text, edit) => edit(text), built),
+    FEATURES,
+  )
   const bytes = changed.emitBinary()
   changed.dispose()
   return bytes
