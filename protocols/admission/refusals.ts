@@ -43,6 +43,11 @@ export const REFUSALS = {
     'run `kairos share confirm` on the restored or recovered node',
     'if the node still belongs here, run `kairos share confirm`; otherwise remove it with `kairos member rm`',
   ),
+  E_OPERATOR_LEFT: refusal(
+    'the operator of the node has left the mesh, or was voted out',
+    'stop the node, or ask an operator to admit the cell again',
+    'nothing to do: `kairos validators` shows the operators',
+  ),
   E_CERT_EXPIRED: refusal('a certificate in the chain has expired', NEW_TICKET, THEIR_TICKET),
   E_CERT_SIGNATURE: refusal('a certificate was altered or not signed by its issuer', NEW_TICKET, ATTACK),
   E_CERT_DEPTH: refusal(

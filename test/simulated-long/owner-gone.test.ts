@@ -153,9 +153,10 @@ describe('an owner who is gone for good', function () {
   })
 
   it('no longer counts as a keeper', async () => {
-    await says('desk', 'name ls', /ours .* 1 of 2/)
-    await follow('desk', (await finding('desk', /copy of .* there is lost/)).actions[0])
-    await says('desk', 'name ls', /ours .* 1 of 1/)
+    await eventually('the copy has ended', async () =>
+      (await json('desk', 'host ls')).hosts.every(({ cell }) => cell !== 'beta'),
+    )
+    expect(await did('desk', 'share ls')).not.to.include('beta')
   })
 
   it('leaves a space that can be read and removed', async () => {

@@ -119,6 +119,8 @@ export interface Feature<Provided = unknown> {
   onStolen?(node: NodeContext, peerId: string): Promise<void>
   /** Takes away what a removed member has or has issued. It says what it did, and what a person must still do. */
   onRemoved?(node: NodeContext, peerId: string): Promise<string[]>
+  /** Ends what this cell has given to an operator that has left or was removed. Every node calls it until it has succeeded. */
+  onPartnerGone?(node: NodeContext, cell: string, signal: AbortSignal): Promise<void>
   /** What the feature serves on the node's public origin, by the start of the path. The first request creates a handler. */
   publicPaths?: Readonly<Record<string, (node: NodeContext) => Promise<PublicHandler>>>
   /** Postpones loading `routes` and `service` until the feature is used. */

@@ -79,12 +79,17 @@ export class Access {
   /** The store is never asked for the block, so a refusal is the same whether or not the block exists. */
   async mayServe(peerId: string, cid: CID): Promise<boolean> {
     const reader = this.#node.membership.member(peerId)
-    if (reader === undefined) return false
+    if (reader === undefined || this.#hasGone(reader.cell)) return false
     const readsContent = READERS.includes(reader.role) && holds(this.#node.membership.limitOf(peerId), ['content.read'])
     const isHeldBack = this.#node.membership.isHeldBack(reader)
     if (await this.#isInScope({ peerId, cell: reader.cell, role: reader.role, readsContent, isHeldBack }, cid))
       return true
     return this.#node.ifRunning(folderHome)?.mayFetch(reader, cid) ?? false
+  }
+
+  #hasGone(cell: string): boolean {
+    const { self, former } = this.#node.membership
+    return cell !== self.cell && former.has(cell)
   }
 
   isOpenTo(cell: string, cid: CID): Promise<boolean> {

@@ -54,6 +54,8 @@ export interface DepartureGuard {
    * @throws {CodedError} E_MEMBER_ONLY_COPY if data would be lost; for this node also a feature's own code
    */
   clear(peerId: string, terms: Terms): Promise<Clearance>
+  /** Has the other operators remove this cell, which has no vote. @returns the first failure */
+  askToGo(signal: AbortSignal): Promise<unknown>
 }
 
 export interface Leaving extends Terms {

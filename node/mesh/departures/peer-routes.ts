@@ -17,6 +17,17 @@ export const handIn = definePeerRoute({
   answers: { document: z.array(z.object({ message: text, remedy: text })).max(MAX_LOSSES) },
 })
 
+export const letOperatorGo = definePeerRoute({
+  name: 'departures/operator',
+  from: 'full nodes',
+  isRepeatable: true,
+  waitMs: 60_000,
+  atOnce: 1,
+  summary: 'Moves the removal of the caller’s operator, which has no vote, or votes for it.',
+  params: z.strictObject({}),
+  answers: { document: z.null() },
+})
+
 export const stay = definePeerRoute({
   ...ofRemovers,
   name: 'departures/stay',

@@ -12,6 +12,7 @@ export const ERRORS: ErrorTable = {
   E_CERT_MISSING: denied('The node is not a founder and presents neither a certificate nor a ticket.'),
   E_MEMBER_LEFT: denied('The node has left its cell, and needs a new ticket to join again.'),
   E_MEMBER_UNCONFIRMED: denied('The cell was restored or recovered, and its owner has not confirmed the node since.'),
+  E_OPERATOR_LEFT: denied('The node belongs to an operator that has left the mesh, or was voted out.'),
   E_CERT_EXPIRED: denied('A certificate in the chain has expired.'),
   E_CERT_SIGNATURE: denied('A certificate was altered or not signed by its issuer.'),
   E_CERT_DEPTH: denied('The certificate chain is longer than 4.'),

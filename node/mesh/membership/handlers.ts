@@ -16,6 +16,7 @@ import { checkAddresses, hintsFor } from './invite.ts'
 import { answerIssuers, issuerNetwork } from './issuer-queries.ts'
 import { explainLimit } from './limits.ts'
 import { OlderRevocations } from './roster/older-revocations.ts'
+import { watchPartners } from './roster/partnerships.ts'
 import { checkRefusals, describeRefusal, listRefusals } from './roster/refusal-checks.ts'
 import { followNames, rename } from './roster/renaming.ts'
 import { answerRoster, rosterNetwork } from './roster/roster-queries.ts'
@@ -29,7 +30,7 @@ export function create(node: NodeContext): RunningFeature {
   const { revocations, verifier } = node.membership
   node.api.namePeers((peerId) => (node.membership.member(peerId) ?? verifier.roster?.entry(peerId))?.name)
   const older = revocations && new OlderRevocations(node, revocations)
-  let ends: (() => void)[] = []
+  let ends: (() => unknown)[] = []
   return {
     async start() {
       node.membership.useNetwork({ ...issuerNetwork(node), ...rosterNetwork(node) })
@@ -39,11 +40,11 @@ export function create(node: NodeContext): RunningFeature {
       node.membership.verifier.isAcceptedByCell = (peerId) => node.chain.recovery.accepts(peerId)
       older?.start()
       ends = [recordExpulsions(node), watchDepartures(node), logComingsAndGoings(node), await followNames(node)]
+      ends.push(watchPartners(node))
       await joiners?.start()
     },
     async stop() {
-      for (const end of ends) end()
-      await Promise.all([joiners?.stop(), older?.stop()])
+      await Promise.all([...ends.map((end) => end()), joiners?.stop(), older?.stop()])
     },
     answers: {
       issuers: (params) => answerIssuers(node, params),

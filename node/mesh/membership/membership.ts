@@ -52,41 +52,20 @@ import type { CellRecord } from './cell-record.ts'
 import { chainTo } from './chain-to.ts'
 import { folded, requireFree } from './free-name.ts'
 import { mayNotInvite, readable, requireWhole } from './invitation.ts'
+import type { MembershipInit } from './init.ts'
 import { KnownMembers } from './known-members.ts'
 import { lineageAbove } from './lineage.ts'
+import { FormerOperators } from './roster/former-operators.ts'
 import { MemberNames } from './roster/member-names.ts'
 import type { MeshRevocations, Revoked, Taken } from './roster/revocations.ts'
 import { IssuedTickets } from './tickets/issued-tickets.ts'
-import { TicketLedger, type LedgerStore } from './ticket-ledger.ts'
+import { TicketLedger } from './ticket-ledger.ts'
 import { isWithdrawn, judge, orUndefined, requireGoodStatus, type Claim } from './verdict.ts'
 import { Verifier, type ChainView, type Credentials, type PeerNetwork } from './verifier.ts'
 
 declareFormat('chain', CHAIN_VERSION)
 /** A release on trial counts as the one that it has replaced, because that one may have to follow the chain again. */
 const ownChainVersion = (): number => writableVersion('chain', CHAIN_VERSION)
-
-export interface MembershipInit {
-  privateKey: Ed25519PrivateKey
-  genesis: Genesis
-  /** This node's own chain; empty for a founder. */
-  chain: Certificate[]
-  store: LedgerStore
-  /** The name in this node's hello. Other nodes use the name in the genesis or in its certificate. */
-  name: string
-  /** A running node gives its clock. Others may give only `now`, in Unix milliseconds. */
-  clock?: WallClock
-  now?: () => number
-  /** Told when the ticket ledger could not be written: the node must stop. */
-  fatal?: (error: unknown) => void
-  /** On a full node, the cell decides who joins as soon as it runs. Without a cell this node decides alone. */
-  cell?: Promise<CellRecord>
-  /** The members that other cells have revoked. Without this the node knows only its own cell's revocations. */
-  revocations?: MeshRevocations
-  /** `useNetwork` will be called, so that this node can ask other cells whom they have granted the right `issue`. */
-  asksPeers?: boolean
-  /** `noteRecord` will be called with the stored chain. Nobody is admitted before that, because the checks need it. */
-  loadsChain?: boolean
-}
 
 export interface MembershipEvents {
   admitted: CustomEvent<{ peerId: string; member: Member }>
@@ -118,6 +97,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly certificate: Certificate | undefined
   readonly host: AdmissionHost
   readonly verifier: Verifier
+  readonly former: FormerOperators
   /** Until a running node has set this, no ticket that requires a TPM is made or redeemed. */
   tpmGate = (): Promise<TpmGate> => Promise.reject(refuse('E_ADMISSION_UNAVAILABLE'))
   /** A running node sets this. It returns what a node is told when it has redeemed a ticket. */
@@ -137,7 +117,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly #network = Promise.withResolvers<PeerNetwork>()
   #loading: PromiseWithResolvers<true> | undefined
   #awaitsNetwork: boolean
-  readonly #admitted = new AdmittedPeers()
+  readonly admitted: AdmittedPeers
   readonly #unsupported = new Map<string, Member>()
   /** The version of the chain that its current policy needs. */
   #neededVersion = 1
@@ -182,6 +162,9 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       isUnchecked: (peerId) => this.isUnchecked(peerId),
       fatal: this.#fatal,
     })
+    const joinedAt = this.certificate?.issued ?? 0
+    this.former = new FormerOperators({ ...own, store: init.store, joinedAt, fatal: this.#fatal })
+    this.admitted = new AdmittedPeers(this.former)
     this.#authority = new Authority(own, this.verifier, init.cell !== undefined)
     this.host = {
       hello: () => this.#hello(),
@@ -221,7 +204,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   limitOf(peerId: PeerId | string): readonly string[] | undefined {
     const known = this.#known.get(peerId.toString(), 0)
     if (known === undefined || this.awaitsVote(known.peerId) || this.verifier.held.has(known.peerId)) return []
-    return known.allow
+    return this.admitted.isBarred(known) ? [] : known.allow
   }
 
   /** Whether the peer waits for the owner to confirm it after a restore or a recovery of this cell. */
@@ -247,16 +230,18 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     })
   }
 
-  /** Founders and all members admitted so far that are still remembered, this node included. */
+  /** Founders and all members admitted so far that are still remembered, this node included, apart from former operators. */
   members(): Member[] {
     const all = this.#known.all(this.#clock.latest()).filter(({ peerId, cell }) => !this.isRevoked(peerId, cell))
-    return all.map((member) => this.names.renamed(member))
+    const present = all.filter(({ cell }) => cell === this.self.cell || !this.former.has(cell))
+    return present.map((member) => this.names.renamed(member))
   }
 
   /** Adopts the chain's revocations. It is called at the start and after each epoch. */
   noteRecord(record: ChainView & { readonly version?: number }): void {
     this.#neededVersion = record.version ?? 1
     this.verifier.noteRecord(record)
+    this.former.note(record)
     if (this.revocations !== undefined) this.noteRevoked(this.revocations.take(record))
     this.#loading?.resolve(true)
     this.#loading = undefined
@@ -269,23 +254,25 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
    */
   async review(peer: PeerId, cell: string, revoked?: string): Promise<void> {
     const peerId = peer.toString()
-    const [admitted, wasLimited] = [this.#admitted.get(peerId), this.awaitsVote(peerId)]
+    const [admitted, wasLimited] = [this.admitted.get(peerId), this.awaitsVote(peerId)]
     if (admitted?.member.cell !== cell) return
     const isDue =
       revoked === undefined ? admitted.kind === 'unchecked' : admitted.chain.some(({ issuer }) => issuer === revoked)
+    const mustReconnect = this.admitted.mustReconnect(peerId)
     if (isDue) await this.#verify(peer, admitted)
     // The limit has dropped its subscriptions, which a peer sends only once on a connection.
-    if (wasLimited && !this.awaitsVote(peerId)) throw refuse('E_ADMISSION_UNAVAILABLE', 'the peer must connect again')
+    if ((wasLimited && !this.awaitsVote(peerId)) || mustReconnect)
+      throw refuse('E_ADMISSION_UNAVAILABLE', 'the peer must connect again')
   }
 
   /** Whether the peer was admitted without the word of its cell. */
   isUnchecked(peerId: string): boolean {
-    return this.#admitted.get(peerId)?.kind === 'unchecked'
+    return this.admitted.get(peerId)?.kind === 'unchecked'
   }
 
   /** Whether only a line speaks for a node of another cell. It gets nothing but epochs until the operators have voted. */
   awaitsVote(peerId: string): boolean {
-    const cell = this.#admitted.byLine.get(peerId)?.member.cell
+    const cell = this.admitted.byLine.get(peerId)?.member.cell
     return cell !== undefined && cell !== this.self.cell
   }
 
@@ -293,7 +280,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
     stored.catch(this.#fatal)
     for (const detail of added) {
       const { cell = detail.cell } = this.#known.get(detail.peerId, this.#clock.now()) ?? {}
-      const chain = this.#admitted.get(detail.peerId)?.chain ?? []
+      const chain = this.admitted.get(detail.peerId)?.chain ?? []
       if (cell === detail.cell || isWithdrawn(this.verifier, chain)) this.safeDispatchEvent('revoked', { detail })
     }
   }
@@ -416,7 +403,8 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   async #verify(remote: PeerId, { chain = [], lineage = [] }: Credentials): Promise<Member> {
     const verdict = await this.verifier.verify(remote, { chain, lineage })
-    this.#admitted.add({ ...verdict, chain, lineage })
+    await this.former.load()
+    this.admitted.add({ ...verdict, chain, lineage })
     return verdict.member
   }
 

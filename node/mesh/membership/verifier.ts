@@ -21,6 +21,7 @@ import { Issuers, until, type IssuerNetwork } from './issuers.ts'
 import { LearnedEntries, type Entry, type RosterNetwork } from './roster/learned-entries.ts'
 import { isSound } from './lineage.ts'
 import { isFellow } from './of-cell.ts'
+import type { SeatView } from './roster/former-operators.ts'
 import { HeldNodes } from './roster/held-nodes.ts'
 import type { OwnRoster } from './roster/own-roster.ts'
 import type { MeshRevocations, MeshView } from './roster/revocations.ts'
@@ -38,7 +39,7 @@ const REFUSAL_NEWS_MS = 600_000
 
 export type PeerNetwork = IssuerNetwork & RosterNetwork
 export type Credentials = Pick<Hello, 'chain' | 'lineage'>
-export type ChainView = MeshView & { height?: number; policy?: Partial<Policy>; resolutions?: readonly Resolution[] }
+export type ChainView = MeshView & SeatView & { policy?: Partial<Policy>; resolutions?: readonly Resolution[] }
 
 export interface VerifierInit {
   genesis: Genesis

@@ -172,7 +172,7 @@ class MeshNetwork implements Network {
       remembered: memory.all(),
       isSite: () => this.#isSite,
       isBanned: (peerId) => ledger.isBanned(peerId),
-      isUnwanted: (peerId) => this.#isOtherSite(peerId),
+      isUnwanted: (peerId) => this.#isOtherSite(peerId) || membership.former?.cellOf(peerId) !== undefined,
       dial: (peerId, signal) => libp2p.dial(peerId, { signal }),
     })
     this.#roots = new ProviderRecords({

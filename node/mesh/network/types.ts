@@ -50,6 +50,7 @@ export interface NetworkMembers {
   member(peerId: PeerId | string): Member | undefined
   limitOf(peerId: PeerId | string): readonly string[] | undefined
   members(): Member[]
+  readonly former?: { cellOf(peerId: string): string | undefined }
   isRevoked(peerId: string, cell: string | undefined): boolean
 }
 

@@ -9,7 +9,7 @@ import {
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { cellSchema } from '../../../protocols/admission/names.ts'
-import { joinAudiences, PRIVATE, type Audience, type ListOpenings } from '../../base/host/audience.ts'
+import { joinAudiences, MESH, PRIVATE, type Audience, type ListOpenings } from '../../base/host/audience.ts'
 
 export const MAX_CELLS = 64
 export const MAX_SHARES = 65_536
@@ -64,7 +64,26 @@ export const shareConfirm = defineCommand({
   },
 })
 
-export const COMMANDS = [shareSet, shareConfirm]
+const cells = z.array(cellSchema).max(MAX_CELLS)
+
+/** Takes cells out of an audience, and confirms nothing. With `others`, those cells take the place of the word `mesh`. */
+export const shareNarrow = defineCommand({
+  type: 'share-narrow',
+  since: 12,
+  schema: { key: z.string().max(256), without: cells, others: cells.exactOptional() },
+  grows: 0,
+  apply(draft, { key, without, others }) {
+    const share = shares.get(draft.tree, key)
+    if (share === undefined) return { ok: true }
+    const before = share.audience.includes(MESH[0]!) ? (others ?? share.audience) : share.audience
+    const audience = before.filter((cell) => !without.includes(cell))
+    return audience.length === 0
+      ? shareSet.apply(draft, { key, share: { audience } })
+      : shares.set(draft, key, { ...share, audience })
+  },
+})
+
+export const COMMANDS = [shareSet, shareConfirm, shareNarrow]
 
 export const listOpenings: ListOpenings = function* (tree, origin) {
   for (const node of listNodeOpenings(tree, origin))

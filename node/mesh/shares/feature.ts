@@ -13,6 +13,7 @@ export const shares = defineFeature({
   routes: () => import('./routes.ts'),
   peerRoutes: () => import('./peer-routes.ts'),
   commands: () => import('./commands.ts'),
+  onPartnerGone: async (...gone) => (await import('./narrow.ts')).endSharesWith(...gone),
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/shares'], maps: ['unconfirmed'] },
   limits: { actions: { 'share.read': {}, 'share.write': {} } },

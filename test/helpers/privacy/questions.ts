@@ -79,6 +79,7 @@ export const ROUTES: Record<string, Question<object>> = {
     after: CURSOR,
   })),
   'folders/read': ofFolder(() => ({ list: HASH, path: 'letter.txt', hash: HASH, offset: 0 })),
+  'departures/operator': plain,
   'verify/hosted': { about: (cid) => [{ cid: `${cid}` }] },
   'hosting/allowance': plain,
   'hosting/find': () => [{ key: zeros(32) }],

@@ -12,5 +12,6 @@ export const folderMembers: Feature<Invitations> = defineFeature<Invitations>({
   service: () => import('./service.ts'),
   onDemand: { paths: [], isNeeded: (node) => hasStoredState(node, STORE) },
   inviteToFolder: async (node, ...given) => (await node.load(folderMembers)).invite(...given),
+  onPartnerGone: async (...gone) => (await import('./former-partners.ts')).endFoldersWith(...gone),
   onRemoved: async (node, peerId) => (await import('./removed.ts')).takeOffFolders(node, peerId),
 })

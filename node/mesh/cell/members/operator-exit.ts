@@ -4,13 +4,18 @@ import { attestedOf } from '../../../../consensus/cell-state/index.ts'
 import { isPending } from '../../../../consensus/chain/governance.ts'
 import type { MeshState, Motion } from '../../../../consensus/chain/types.ts'
 import { command, suggest } from '../../../../protocols/shared/advice.ts'
-import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
+import { optionalService } from '../../../base/host/feature.ts'
 import { bad, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { OperatorExitRow } from '../schemas.ts'
+import type { DepartureGuard } from '../types.ts'
 
 const LOOK_MS = 500
+const MOTION_LOOKS = 60
+
+const departures = optionalService<DepartureGuard>('departures')
 
 const formatId = ({ id }: Motion): string => id.toHex()
 const findOperator = ({ operators }: MeshState, name: string) => operators.find(({ cell }) => cell === name)
@@ -49,7 +54,8 @@ export function isNewcomer(node: Pick<NodeContext, 'cell' | 'chain' | 'cellState
 /** Stops this node once an epoch is final without the cell. A repeated call goes on with the same motion. */
 export async function* leaveMesh(node: NodeContext, signal: AbortSignal): AsyncGenerator<OperatorExitRow> {
   const [{ chain }, { cell }] = [node, node.membership.self]
-  if (!hasLostSeat(node)) yield await propose(node)
+  if (findOperator(chain.state, cell)?.weight === 0) yield* leaveWithoutVote(node, signal)
+  else if (!hasLostSeat(node)) yield await propose(node)
   while (findRemoval(chain.state, cell) !== undefined) await sleep(LOOK_MS, signal)
   if (findOperator(chain.state, cell) !== undefined)
     throw new CodedError(
@@ -66,6 +72,27 @@ export async function* leaveMesh(node: NodeContext, signal: AbortSignal): AsyncG
   }
 }
 
+/** The other operators move and vote when they are asked. One that is away, or runs release 0.9.0, must vote by hand. */
+async function* leaveWithoutVote(node: NodeContext, signal: AbortSignal): AsyncGenerator<OperatorExitRow> {
+  const [{ chain }, { cell }] = [node, node.membership.self]
+  const failure = await (await node.load(departures)).askToGo(signal)
+  const isUnmoved = (): boolean => findOperator(chain.state, cell) !== undefined && !findRemoval(chain.state, cell)
+  // This node learns of the motion a moment after its mover.
+  for (let looks = 0; looks < (failure === undefined ? MOTION_LOOKS : 2) && isUnmoved(); looks++)
+    await sleep(LOOK_MS, signal)
+  if (isUnmoved())
+    throw new CodedError(
+      'E_NOT_VALIDATOR',
+      `${cell} has no vote, and no other operator has made the motion to leave${failure === undefined ? '' : `: ${messageOf(failure)}`}`,
+      {
+        hint: `try again, or ask another operator to run \`kairos validator move remove-operator ${cell}\``,
+      },
+    )
+  const open = findRemoval(chain.state, cell)
+  if (open !== undefined && open.carried === undefined && failure !== undefined)
+    yield { motion: formatId(open), needsOwnVotes: false }
+}
+
 async function propose(node: NodeContext): Promise<OperatorExitRow> {
   const [{ chain, operations }, { cell }] = [node, node.membership.self]
   if (decidesAlone(chain.state, cell))
@@ -77,12 +104,6 @@ async function propose(node: NodeContext): Promise<OperatorExitRow> {
       },
     )
   const open = findRemoval(chain.state, cell)
-  if (findOperator(chain.state, cell)?.weight === 0) {
-    if (open !== undefined) return { motion: formatId(open), needsOwnVotes: false }
-    throw new CodedError('E_NOT_VALIDATOR', `${cell} has no vote, so it cannot make the motion to leave`, {
-      hint: `ask another operator to run \`kairos validator move remove-operator ${cell}\`, and then run \`kairos stop\``,
-    })
-  }
   const { id, isAwaitedHere } = await (open
     ? operations.mesh.vote(formatId(open), true)
     : operations.mesh.move({ type: 'operator-remove', cell }, {}))

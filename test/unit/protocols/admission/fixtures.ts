@@ -17,12 +17,8 @@ import {
   type Hello,
 } from '../../../../protocols/admission/index.ts'
 import { ticketCodec } from '../../../../protocols/admission/codec.ts'
-import {
-  createMembership,
-  type Invitation,
-  type Membership,
-  type MembershipInit,
-} from '../../../../node/mesh/membership/membership.ts'
+import { createMembership, type Invitation, type Membership } from '../../../../node/mesh/membership/membership.ts'
+import type { MembershipInit } from '../../../../node/mesh/membership/init.ts'
 
 /** Unix milliseconds at which the tests play. */
 export const NOW = 1_800_000_000_000
