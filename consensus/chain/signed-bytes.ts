@@ -7,6 +7,7 @@ export const DOMAIN = {
   proposal: 'kairos/bft/proposal/1',
   extension: 'kairos/bft/extension/1',
   attestation: 'kairos/bft/attestation/1',
+  state: 'kairos/cell/state/1',
   summary: 'kairos/bft/summary/1',
   governance: 'kairos/bft/governance/1',
 } as const

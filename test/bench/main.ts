@@ -31,6 +31,7 @@ const GROUPS: Record<string, () => Promise<Bench>> = {
   functions: async () => (await import('./compute/functions.ts')).benchFunctions,
   names: async () => (await import('./content/names.ts')).benchNames,
   namewrites: async () => (await import('./content/name-writes.ts')).benchNameWrites,
+  publishing: async () => (await import('./content/publishing.ts')).benchPublishing,
   manynames: async () => (await import('./content/name-writes.ts')).benchManyNames,
   access: async () => (await import('./access.ts')).benchAccess,
   kv: async () => (await import('./cell/kv.ts')).benchKv,

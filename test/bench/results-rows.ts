@@ -172,6 +172,20 @@ export const SECTIONS: Record<string, Section> = {
     method:
       'The files are those of `tree`, with 1 GiB of random data in four more. Each round appends to one file, and runs the commands of both programs in turn, with a warm cache. restic runs `backup`, `diff`, `restore --overwrite if-changed --delete` and `ls -l`, and derives its key at each start. The memory of the node is not counted. The last CID and copy are compared with the tree.',
   },
+  publishing: {
+    rows: [
+      [
+        'a new version until another owner reads it: of a name; of a key',
+        ['name', 'key'].map((what) => `a new version of a ${what} until another owner reads it`),
+      ],
+      [
+        'reading what has not changed: a name; a key',
+        ['name', 'key'].map((what) => `reading an unchanged ${what} of another owner`),
+      ],
+    ],
+    method:
+      'Two owners have one node each, on loopback. A change is made over HTTP while the chain rests, and the other owner asks every 5 ms until it gets the new version. It then reads 50 times in a row.',
+  },
   bigversions: {
     rows: listVersionRows(200_000),
     method: 'The method is that of `versions`.',

@@ -87,7 +87,7 @@ describe('a data set of three owners', function () {
       await mesh.did(node, 'host', 'allow', 'home', '--space', '1MiB', '--retain', '1s')
     await mesh.end('gamma')
     const { said, cid: second } = await publish('two', '--with', 'beta,gamma')
-    expect(said).to.include('only when the chain advances')
+    expect(said).not.to.include('Others cannot read')
     const third = (await publish('three', '--with', 'beta,gamma')).cid
     await until('the version between is released', async () => !(await isPinned('beta', second)))
     expect(await hostsOf(first)).to.include('gamma')

@@ -1,3 +1,4 @@
+import { once, setMaxListeners } from 'node:events'
 import { proofOf, root, sharedAt, type Mark, type Provable } from '../../../consensus/cell-state/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -10,8 +11,8 @@ import { type Values } from './commands.ts'
 import { agreedNames } from '../pins/index.ts'
 
 /** A requester may be some epochs behind. States share unchanged parts, but each takes some MB if the cell writes much. */
-const KEPT = 4
-/** The chain gets this long to attest a change of a name. After that, the version before is no longer proved as current. */
+const KEPT = 6
+/** The cell gets this long to sign a change of a name. After that, the version before is no longer proved as current. */
 const ATTESTING_MS = 30_000
 
 /** The first change after a proved version is looked for among this many versions. */
@@ -20,17 +21,28 @@ const MAX_COMPARED = 256
 /** The states that this node's cell has attested of late: other cells know their roots. */
 export class AttestedStates {
   readonly #cell: AttestingState
+  readonly #onChain: () => number | undefined
+  readonly #news = new EventTarget()
   #kept: Mark[] = []
+  #keptAt = -Infinity
+  /** When shared data first changed after a state. */
+  readonly #outdatedAt = new WeakMap<Mark, number>()
 
-  constructor(cell: AttestingState) {
+  /** @param onChain - returns the index of the state that the chain has, which stays however many follow it */
+  constructor(cell: AttestingState, onChain: () => number | undefined) {
     this.#cell = cell
+    this.#onChain = onChain
+    setMaxListeners(0, this.#news)
   }
 
   /** @returns a function that stops it */
   start(): () => void {
     this.#keep()
     return this.#cell.subscribe(
-      (keys) => void (keys.includes('meta/attested') && this.#keep()),
+      (keys) => {
+        if (keys.includes('meta/attested')) this.#keep()
+        if (keys.includes('meta/attested') || keys.includes('meta/shared')) this.#noteOutdated()
+      },
       () => undefined,
     )
   }
@@ -38,7 +50,41 @@ export class AttestedStates {
   #keep(): void {
     const { attested } = this.#cell
     if (attested === undefined || this.#kept.at(-1)?.index === attested.index) return
-    this.#kept = [...this.#kept, attested].slice(-KEPT)
+    const [all, onChain] = [[...this.#kept, attested], this.#onChain()]
+    this.#kept = all.filter(({ index }, at) => at >= all.length - KEPT || index === onChain)
+    this.#keptAt = performance.now()
+    this.#news.dispatchEvent(new Event('kept'))
+  }
+
+  #noteOutdated(): void {
+    const { changedAt } = this
+    for (const mark of this.#kept) if (mark.index < changedAt) this.#outdatedAt.getOrInsert(mark, performance.now())
+  }
+
+  /** Whether the cell has had its time to sign a newer state than this one. */
+  async isOverdue(attested: Uint8Array): Promise<boolean> {
+    return performance.now() - (this.#outdatedAt.get((await this.#find(attested)).mark) ?? Infinity) > ATTESTING_MS
+  }
+
+  get newest(): Mark | undefined {
+    return this.#kept.at(-1)
+  }
+
+  /** How long ago this node got the newest state. */
+  get ageMs(): number {
+    return performance.now() - this.#keptAt
+  }
+
+  at(index: number): Mark | undefined {
+    return this.#kept.find((mark) => mark.index === index)
+  }
+
+  /** Resolves when the newest state has at least this index, or when the signal aborts. */
+  async reach(index: number, signal: AbortSignal): Promise<void> {
+    // A member that has restarted after the entry will not apply it again.
+    const isComing = (): boolean => this.#cell.applied < index || (this.#cell.newestAttested?.index ?? -1) >= index
+    while ((this.newest?.index ?? -1) < index && isComing() && !signal.aborted)
+      await once(this.#news, 'kept', { signal }).catch(() => undefined)
   }
 
   /** @returns the entry of the cell's log that an attestation must have reached to show what the names stand for now */
@@ -74,7 +120,7 @@ export class AttestedStates {
     if (changedAt === Infinity || now - changedAt > ATTESTING_MS)
       throw new CodedError(
         'E_NAME_UNPROVEN',
-        `${name} has changed, and this node knows no epoch that attests the change yet`,
+        `${name} has changed, and no majority of the cell has signed the change yet`,
       )
   }
 
@@ -90,10 +136,10 @@ export class AttestedStates {
     return proofOf(provable, key, { isHidden })
   }
 
-  async #find(attested: Uint8Array): Promise<Provable> {
+  async #find(attested: Uint8Array): Promise<Provable & { mark: Mark }> {
     for (const mark of this.#kept.toReversed()) {
       const provable = await provableAt(this.#cell, mark)
-      if (equalBytes(root(provable.tree).bytes, attested)) return provable
+      if (equalBytes(root(provable.tree).bytes, attested)) return { ...provable, mark }
     }
     throw new CodedError('E_NAME_UNPROVEN', 'the node that was asked lacks the state that the cell attested', {
       hint: 'try again in a moment, or ask another member',

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { MAX_ATTESTATION_BYTES } from '../../../consensus/chain/limits.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
 import { definePeerRoute } from '../../base/http/peer-route.ts'
 import { atParam, cidPath, count } from '../../base/http/shapes.ts'
@@ -60,4 +61,25 @@ export const askRecord = definePeerRoute({
   params: z.strictObject({ address: z.string().max(128) }),
   maxAnswerBytes: 16_384,
   answers: { document: bytes(1, 10_240).nullable() },
+})
+
+export const askState = definePeerRoute({
+  name: 'names/state',
+  from: 'mesh',
+  need: ['name.read', 'kv.read', 'kv.write'],
+  isRepeatable: true,
+  summary: 'Returns the root of the cell’s newest state, signed by a majority of its members.',
+  params: z.strictObject({}),
+  maxAnswerBytes: MAX_ATTESTATION_BYTES + 16,
+  answers: { document: bytes(1, MAX_ATTESTATION_BYTES) },
+})
+
+export const signState = definePeerRoute({
+  name: 'names/sign',
+  from: 'full nodes of the cell',
+  isRepeatable: true,
+  summary: 'Signs the state that the cell has marked at an index of its log.',
+  params: z.strictObject({ index: count }),
+  maxAnswerBytes: 128,
+  answers: { document: bytes(64) },
 })

@@ -5,7 +5,7 @@ import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { cidText, parseCid } from '../../../consensus/light/text.ts'
 import { decodeExport } from '../../../consensus/light/file.ts'
 import { attestedIn, encodeNameProof, versionsIn } from '../../../consensus/light/name-proof.ts'
-import type { Operator } from '../../../consensus/chain/types.ts'
+import { isAfter, type CellVersion } from '../../../consensus/chain/signed-state.ts'
 import { entryIn, MAX_PATH } from '../../../consensus/light/state-entry.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
@@ -18,13 +18,11 @@ import { acceptsStale } from '../../base/http/call-signals.ts'
 import { CURRENT_MS, startStopwatch } from '../../mesh/cell/index.ts'
 import type { AttestedStates } from './attested-states.ts'
 import { type Values } from './commands.ts'
+import { MAX_ASKED, TIMEOUT_MS, type StateReader } from './state-reader.ts'
 import { agreedNames } from '../pins/index.ts'
 
-/** Members that are asked one after the other, and how long each may take. */
-const MAX_ASKED = 4
-const TIMEOUT_MS = 5_000
 /** How long a proof waits for the chain to attest a change, and how often it looks. */
-const ATTESTED_MS = 15_000
+export const ATTESTED_MS = 15_000
 const LOOK_MS = 250
 /** This node has no epoch yet, none that attests the cell, or only one without the state before it. */
 const NOT_YET = /^E_(EPOCH_UNKNOWN|LIGHT_NO_NAME|LIGHT_FILE)$/
@@ -71,16 +69,24 @@ export interface Question {
   params: Record<string, string | boolean>
 }
 
-/** Names of any cell of the mesh, each proved by the state that its cell has attested. */
+interface Proved {
+  version: CellVersion
+  versions: Values | undefined
+  ageMs: () => number
+}
+
+/** Names of any cell of the mesh, each proved by a state that a majority of its cell has signed. */
 export class NameProofs {
   readonly #node: ProofNode
   readonly #own: AttestedStates | undefined
-  /** What was proved last, by cell and name; it holds for `CURRENT_MS`, unless the cell attests something newer. */
-  readonly #proved = new Map<string, { root: Uint8Array; versions: Values | undefined; ageMs: () => number }>()
+  readonly #reader: StateReader
+  /** What was proved last, by cell and name; it holds for `CURRENT_MS`, unless the cell signs something newer. */
+  readonly #proved = new Map<string, Proved>()
 
-  constructor(node: ProofNode, own: AttestedStates | undefined) {
+  constructor(node: ProofNode, own: AttestedStates | undefined, reader: StateReader) {
     this.#node = node
     this.#own = own
+    this.#reader = reader
   }
 
   isCell(cell: string): boolean {
@@ -94,24 +100,39 @@ export class NameProofs {
 
   /** @returns undefined where the cell shows this node no such name @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN */
   async find(cell: string, name: string, signal: AbortSignal): Promise<Values | undefined> {
-    const root = this.#operator(cell).attested?.root
-    if (root === undefined) throw unproven(cell, 'it has not attested any state yet')
-    const known = this.#proved.get(`${cell}/${name}`)
-    const current = !acceptsStale(signal)
-    if (known !== undefined && equalBytes(known.root, root) && known.ageMs() <= CURRENT_MS) return known.versions
-    const ageMs = startStopwatch()
-    let versions: Values | undefined
+    const [key, current, floor] = [`${cell}/${name}`, !acceptsStale(signal), this.#reader.known(cell)]
+    this.#requireRole('names')
+    const recent = (version: CellVersion | undefined): Proved | undefined => {
+      const known = this.#proved.get(key)
+      return known && version && equalBytes(known.version.root, version.root) && known.ageMs() <= CURRENT_MS
+        ? known
+        : undefined
+    }
+    const prove = async (peer: PeerId, version: CellVersion): Promise<Proved> => {
+      const [ageMs, question] = [startStopwatch(), questionOf(cell, name, version.root, current)]
+      const versions = versionsOf(version.root, name, await this.#ask(peer, question, signal))
+      // A new share changes no root, so another cell is asked again for a name that it has not shown.
+      const isKept = current && (versions !== undefined || cell === this.#node.membership.self.cell)
+      return { version, versions, ageMs: isKept ? ageMs : () => Infinity }
+    }
     try {
-      ;({ versions } = await this.#prove(cell, name, root, signal, current))
+      const found =
+        (this.#reader.isConnected(cell) ? undefined : recent(floor)) ??
+        (await this.#reader.read({
+          cell,
+          signal,
+          prove: async (peer, version) => recent(version) ?? prove(peer, version),
+          failure: (why) => unproven(cell, why),
+        }))
+      if (this.#proved.size >= MAX_KEPT) this.#proved.clear()
+      const other = this.#proved.get(key)
+      if (other === undefined || !isAfter(other.version, found.version)) this.#proved.set(key, found)
+      return found.versions
     } catch (error) {
-      if (current || known === undefined) throw error
+      const known = current ? undefined : this.#proved.get(key)
+      if (known === undefined) throw error
       return known.versions
     }
-    if (this.#proved.size >= MAX_KEPT) this.#proved.clear()
-    // A new share changes no root, so another cell is asked again for a name that it has not shown.
-    const isKept = current && (versions !== undefined || cell === this.#node.membership.self.cell)
-    this.#proved.set(`${cell}/${name}`, { root, versions, ageMs: isKept ? ageMs : () => Infinity })
-    return versions
   }
 
   /**
@@ -144,37 +165,27 @@ export class NameProofs {
   }
 
   async #newest(cell: string, name: string, signal: AbortSignal, from: number | undefined) {
-    this.#operator(cell)
+    this.#reader.operator(cell)
     const epoch = await this.#node.chain.exportEpoch('latest', from)
     const { root, index } = attestedIn(decodeExport(epoch), cell)
-    return { epoch, index, ...(await this.#prove(cell, name, root, signal)) }
+    const path = await this.path(questionOf(cell, name, root, false), signal)
+    return { epoch, index, path, versions: versionsOf(root, name, path) }
   }
 
-  #operator(cell: string): Operator {
-    const { operators } = this.#node.chain.state
-    const found = operators.find((one) => one.cell === cell)
-    if (found !== undefined) return found
-    throw new CodedError('E_CELL_UNKNOWN', `the mesh has no cell ${cell}`, {
-      hint: `the cells are ${operators.map((one) => one.cell).join(', ')}`,
-    })
-  }
-
-  async #prove(cell: string, name: string, root: Uint8Array, signal: AbortSignal, current = false) {
-    const params = { name, root: cidText(root), current }
-    const path = await this.path({ cell, key: agreedNames.keyOf(name), root, what: 'names', params }, signal)
-    return { path, versions: versionsOf(root, name, path) }
-  }
-
-  /** Returns the blocks that prove an entry, or that there is none. @throws {CodedError} as `find` */
-  async path(question: Question, signal: AbortSignal): Promise<readonly Uint8Array[]> {
-    const { cell, key, root, what } = question
+  #requireRole(what: string): void {
     const { role } = this.#node.membership.self
     if (this.#own === undefined && !READERS.includes(role))
       throw new CodedError('E_NOT_IN_ROLE', `a ${role} node may not read the ${what} of a cell`, {
         hint: 'ask a full or light node: with --path DIR, or with --api URL and --token',
       })
+  }
+
+  /** Returns the blocks that prove an entry, or that there is none. @throws {CodedError} as `find` */
+  async path(question: Question, signal: AbortSignal): Promise<readonly Uint8Array[]> {
+    const { cell, key, root, what } = question
+    this.#requireRole(what)
     let why = 'none of its members is known'
-    for (const peer of this.#inOrder(this.#operator(cell).members)) {
+    for (const peer of this.#inOrder(this.#reader.operator(cell).members)) {
       try {
         const path = await this.#ask(peer, question, signal)
         entryIn(root, key, path)
@@ -209,6 +220,10 @@ export class NameProofs {
     if (libp2p.getConnections(peer).length === 0) await this.#node.network.connect(peer.toString(), until)
     return pathIn(query(libp2p, peer, { what, params }, { signal: until }))
   }
+}
+
+function questionOf(cell: string, name: string, root: Uint8Array, current: boolean): Question {
+  return { cell, key: agreedNames.keyOf(name), root, what: 'names', params: { name, root: cidText(root), current } }
 }
 
 function versionsOf(root: Uint8Array, name: string, path: readonly Uint8Array[]): Values | undefined {

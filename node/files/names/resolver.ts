@@ -12,6 +12,7 @@ import {
   untilUpdated,
   type HistoryPage,
   type Resolved,
+  type VersionRow,
 } from '../pins/index.ts'
 import { Finder, labelled, type Question } from './finder.ts'
 import {
@@ -267,7 +268,9 @@ export class Resolver {
       JSON.stringify({ name, ...wanted, proved: { cid: values[0][0], time: values[0][2] } }),
     ) as never
     const told = await untilUpdated(callCell(this.#node, askHistory, params, { cell, signal }), async () => null)
-    return told === null ? pageOf(proved, paging) : { ...told, name: proved.name }
+    return told !== null && agreesWith(told, pageOf(proved, { limit: 1 }).versions[0]!, paging)
+      ? { ...told, name: proved.name }
+      : pageOf(proved, paging)
   }
 
   /** Nobody can prove the name of a cell that has left, but this cell may have kept or followed it. */
@@ -297,4 +300,12 @@ export class Resolver {
     const [last] = kept.sort((a, b) => b.at - a.at)
     return last && { path: [last.cid, ...segments].join('/'), kind: 'foreign' }
   }
+}
+
+/** One member's word must not replace the proved version. */
+function agreesWith({ versions }: HistoryPage, newest: VersionRow, { before, back = 0, at }: Paging): boolean {
+  const isNewest = ({ cid, by, time }: VersionRow): boolean =>
+    cid === newest.cid && by === newest.by && time === newest.time
+  const isAtNewest = at === undefined || (!/^\d+$/.test(at) && Date.parse(at) >= Date.parse(newest.time))
+  return before !== undefined || back > 0 || !isAtNewest || (versions[0] !== undefined && isNewest(versions[0]))
 }

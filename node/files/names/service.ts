@@ -1,5 +1,7 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { rest } from '../../../protocols/shared/pause.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import { holds } from '../../base/host/member-limit.ts'
@@ -20,12 +22,14 @@ import type { IpnsNames } from './ipns/lookup.ts'
 import { createIpns } from './ipns/service.ts'
 import { isSetName } from './model.ts'
 import type { OwnNames } from './own-names.ts'
-import { askHistory, findName, listSharedNames } from './peer-routes.ts'
+import { askHistory, askState, findName, listSharedNames, signState } from './peer-routes.ts'
 import { VersionsOfPins } from './pin-versions.ts'
-import { NameProofs, partsOf, rootIn, type Question } from './proofs.ts'
+import { ATTESTED_MS, NameProofs, partsOf, rootIn, type Question } from './proofs.ts'
 import { Resolver } from './resolver.ts'
 import type * as routes from './routes.ts'
 import { mayReadName } from './sharing.ts'
+import { REUSED_MS, StateReader } from './state-reader.ts'
+import { StateSigner } from './state-signer.ts'
 
 /** `doctor` names the old versions once the store has less than this share of its room left. */
 const LEAST_FREE = 0.1
@@ -34,18 +38,21 @@ const LEAST_FREE = 0.1
 export interface Names extends PinNames {
   /** Returns the blocks that prove an entry of a state which the cell has recently attested. */
   proveEntry: (key: string, root: Uint8Array) => Promise<Uint8Array[]>
+  /** Whether shared data has changed after that state so long ago that a reader should know a newer one. */
+  isOverdue: (root: Uint8Array) => Promise<boolean>
   /** Asks the members of any cell for the blocks that prove an entry of its attested state. */
   pathIn(question: Question, signal: AbortSignal): Promise<readonly Uint8Array[]>
   /** Answers the query of such a question. */
   pathRows(key: string, root: unknown): AsyncIterable<unknown>
+  /** Reads from the newest state that a majority of a cell has signed, which needs no epoch. */
+  readState: StateReader['read']
   ipns: IpnsNames
 }
 
 /** The names of this node's cell, and a name wherever a CID may stand. */
 export function create(node: NodeContext): RunningFeature<Names> {
   const { cellState } = node
-  const states = cellState && new AttestedStates(cellState)
-  const proofs = new NameProofs(node, states)
+  const { states, signer, reader, proofs } = createProving(node)
   const names = cellState && new CellNames(node, cellState, (name) => proofs.isCell(name))
   const inCell = (): CellNames => {
     if (names === undefined) throw notInCell(node)
@@ -65,8 +72,10 @@ export function create(node: NodeContext): RunningFeature<Names> {
   return {
     provides: {
       proveEntry: async (key, root) => states?.proveEntry(key, root) ?? [],
+      isOverdue: async (root) => states?.isOverdue(root) ?? false,
       pathIn: (question, signal) => proofs.path(question, signal),
       pathRows,
+      readState: (question) => reader.read(question),
       // Work that serves no call may have its text from a peer, so only `@` makes that a name.
       resolvePath: async (text, signal, at) =>
         isNamed(text) || isOfCall(signal) ? (await ask(text, signal, { at })).path : text,
@@ -77,9 +86,9 @@ export function create(node: NodeContext): RunningFeature<Names> {
       isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
       ipns: ipns.lookup,
       versions,
-      ...forPins(node, names?.own, proofs),
+      ...forPins(node, names?.own, { proofs, reader, signer }),
     },
-    handlers: [...ipns.handlers, ...(cellState ? servePeers(node, resolver) : [])],
+    handlers: [...ipns.handlers, ...(signer ? servePeers(node, resolver, signer) : [])],
     tasks: [...following.tasks, ...(ipns.tasks ?? [])],
     async start() {
       end = states?.start() ?? end
@@ -99,6 +108,16 @@ export function create(node: NodeContext): RunningFeature<Names> {
     answers: { names: answerNames(node, states, pathRows) },
     serveRoutes: (route: typeof routes) => serveAll(route, { node, inCell, proofs, resolver, ipns }, [following, ipns]),
   }
+}
+
+/** Every node can read another cell, and a full node also signs and proves its own. */
+function createProving(node: NodeContext) {
+  const { cellState, chain, membership } = node
+  const onChain = () => chain.state.operators.find(({ cell }) => cell === membership.self.cell)?.attested?.index
+  const states = cellState && new AttestedStates(cellState, onChain)
+  const reader = new StateReader(node)
+  const signer = states && new StateSigner(node, cellState, states)
+  return { states, signer, reader, proofs: new NameProofs(node, states, reader) }
 }
 
 async function serveAll(
@@ -184,7 +203,7 @@ async function checkRoom({ content }: NodeContext, versions: PinVersions | undef
 function forPins(
   node: NodeContext,
   own: OwnNames | undefined,
-  proofs: NameProofs,
+  { proofs, reader, signer }: { proofs: NameProofs; reader: StateReader; signer: StateSigner | undefined },
 ): Pick<PinNames, 'checkNew' | 'set' | 'untilReadable' | 'sharedBy'> {
   return {
     checkNew(name) {
@@ -195,9 +214,14 @@ function forPins(
       return (await node.api.call((await import('./routes.ts')).setName, change, { caller, signal })).document.version
     },
     async untilReadable(name, signal) {
-      // A light node cannot tell whether the attested version is the newest.
-      if (own === undefined) return true
-      return proofs.file(node.membership.self.cell, name, signal).then(
+      // A light node cannot tell whether the cell can sign.
+      if (signer === undefined) return true
+      const { cell } = node.membership.self
+      const signing = signer.newest(anySignal([signal, AbortSignal.timeout(ATTESTED_MS)]), false).catch(() => null)
+      // A reader that has asked just before the change goes on using that answer for a moment.
+      const [signed] = await Promise.all([signing, rest(REUSED_MS, signal)])
+      if (signed !== null && reader.judge(cell, signed).refusal === undefined) return true
+      return proofs.file(cell, name, signal).then(
         () => true,
         () => false,
       )
@@ -206,8 +230,10 @@ function forPins(
   }
 }
 
-function servePeers(node: NodeContext, resolver: Resolver): Handler[] {
+function servePeers(node: NodeContext, resolver: Resolver, signer: StateSigner): Handler[] {
   return [
+    servePeer(askState, ({ signal }) => signer.newest(signal, true)),
+    servePeer(signState, ({ params, signal }) => signer.sign(params.index, signal)),
     servePeer(listSharedNames, async ({ params, signal }, { peerId }) =>
       (await import('./shared-names.ts')).sharedWith(node, peerId, params.start, signal),
     ),

@@ -154,14 +154,17 @@ export class AttestationProposer {
 
   /**
    * Other cells verify shared data against the attested state. That state must include the latest change, and a member
-   * must have it in memory, which none does after the whole cell has restarted.
+   * must have it in memory, which none does after the whole cell has restarted. A state that a member has marked for a
+   * reader may name an epoch too old to be attested, and then needs an attestation of its own.
    *
    * @returns the index of the change that needs an attestation; 0 if there is none
    */
   #unattestedChange({ attested }: Operator): number {
-    const { cell } = this.#init
-    const shared = sharedAt(cell.tree)
-    return cell.attested !== undefined && shared <= (attested?.index ?? 0) ? 0 : shared
+    const { cell, chain } = this.#init
+    const [shared, landed, epoch] = [sharedAt(cell.tree), attested?.index ?? 0, attestedOf(cell.tree)?.epoch ?? 0]
+    const isUnderWay = epoch === this.#proposed?.epoch && chain.state.height < epoch + RETRY_AFTER_EPOCHS
+    const isHeld = cell.attested !== undefined && (cell.attested.index <= landed || isUnderWay)
+    return isHeld && shared <= landed ? 0 : shared
   }
 
   /** A cell attests only one T per epoch, so a new leader reuses the one in the cell's state. */

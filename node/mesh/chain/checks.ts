@@ -3,6 +3,7 @@ import { isOverdue } from '../../../consensus/chain/age.ts'
 import { adviceOf, command, FOLLOW_CHAIN, JOIN_ANEW, phrase, suggest } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Confidence } from './catch-up/trust.ts'
+import { nameAbsent } from './documents.ts'
 import { heldBack, listReleased } from './newcomers.ts'
 import { explainMissingVote } from './participation-text.ts'
 import { isUnrecorded, lacksSigners } from './recovery/own-cell.ts'
@@ -74,10 +75,12 @@ function growth(summary: ChainSummary): Finding {
 
 /** Only a validator can judge the quorum, because a follower need not be connected to the validators. */
 function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument, isLarge: boolean): Finding {
-  const members = operators.flatMap((operator) => operator.members).filter(({ isValidator }) => isValidator)
+  const members = operators.flatMap(({ name: owner, members: all }) =>
+    all.filter(({ isValidator }) => isValidator).map((member) => ({ ...member, owner })),
+  )
   const silent = members.filter(({ isSelf, isConnected }) => !isSelf && !isConnected)
   const absent = silent.reduce((sum, { power }) => sum + power, 0)
-  const names = someOf(silent.map(({ name, peerId }) => name || peerId))
+  const names = someOf(nameAbsent(silent, { operators }))
   if (silent.length === 0) return good('chain quorum', 'no validator is known to be offline')
   if (role === 'follower') {
     const message = `this node cannot know whether the chain goes on, because it is not connected to ${names}`

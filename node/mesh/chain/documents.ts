@@ -275,16 +275,41 @@ export function problemOf({ code, message, hint, actions, details }: CodedError)
   }
 }
 
-/** Returns an error if this validator is connected to too little voting power for any epoch to become final. */
-export function missingQuorum(state: MeshState, naming: Naming): CodedError | undefined {
+/**
+ * Names absent nodes, and among several operators also their owners. The chain has the name of every owner, while that
+ * of a node is known only after it has connected.
+ */
+export function nameAbsent(
+  nodes: readonly (Named & { owner: string | undefined })[],
+  { operators }: { operators: readonly unknown[] },
+): string[] {
+  const names = nodes.map(({ peerId, name, owner }) => {
+    if (operators.length < 2 || owner === undefined || owner === name) return name
+    return name === peerId ? owner : `${name} of ${owner}`
+  })
+  return [...new Set(names)]
+}
+
+/** Names the validators that are not connected, if the others have too little voting power for any epoch to become final. */
+export function describeAbsent(state: MeshState, naming: Naming): string | undefined {
   const { validators } = state
   const powerOf = (of: MeshState['validators']): number => of.reduce((sum, { power }) => sum + power, 0)
   const absent = validators.filter(({ key }) => !naming.isConnected(key))
   const total = powerOf(validators)
   if ((total - powerOf(absent)) * 3 > total * 2) return undefined
-  const names = someOf(absent.map(({ key }) => naming.named(key).name))
-  const are = absent.length === 1 ? 'is' : 'are'
-  return new CodedError('E_MESH_NO_QUORUM', `no epoch becomes final: ${names} ${are} not connected`, {
+  const ownerOf = (key: Uint8Array) =>
+    state.operators.find(({ members }) => members.some((one) => text(one) === text(key)))
+  const names = nameAbsent(
+    absent.map(({ key }) => ({ ...naming.named(key), owner: ownerOf(key)?.name })),
+    state,
+  )
+  return `${someOf(names)} ${names.length === 1 ? 'is' : 'are'} not connected`
+}
+
+export function missingQuorum(state: MeshState, naming: Naming): CodedError | undefined {
+  const absent = describeAbsent(state, naming)
+  if (absent === undefined) return undefined
+  return new CodedError('E_MESH_NO_QUORUM', `no epoch becomes final: ${absent}`, {
     hint: suggest`start them, or find out with kairos peers why they are not connected: more than two thirds of the voting power is needed; ${WAY_OUT}`,
   })
 }

@@ -27,6 +27,7 @@ export const chain = defineFeature({
     motion: { action: 'chain.read' },
   },
   queries: QUERIES,
+  peerRoutes: () => import('./peer-routes.ts'),
   manualGossip: (meshId) => [paceTopic(meshId)],
   early: () => import('./pace-gossip.ts'),
   service: () => import('./handlers.ts'),

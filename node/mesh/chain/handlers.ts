@@ -1,14 +1,17 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { answerEpochs } from './answers.ts'
 import { checkChain, checkSigners } from './checks.ts'
 import { publishChainEvents } from './events.ts'
+import { HaltInquiry } from './halt-inquiry.ts'
 import { logChain } from './logging.ts'
 import { observeChain } from './metrics.ts'
 import { startDuties } from './motions/duties.ts'
 import { listWaiting } from './motions/waiting.ts'
 import { keyOfMember } from './operations.ts'
+import { askHalt } from './peer-routes.ts'
 import { keepTrust, trustOfNode } from './proofs/node-trust.ts'
 import { checkRecovery } from './recovery/checks.ts'
 import { announceRequests } from './recovery/requests.ts'
@@ -26,8 +29,12 @@ export function create(node: NodeContext): RunningFeature {
   const stopSwitching = startSwitch(node)
   const stopKeeping = keepTrust(node)
   const [stopDuties, stopLogging, requests] = [startDuties(node), logChain(node), announceRequests(node)]
+  const inquiry = new HaltInquiry(node)
+  node.chain.inquire = () => inquiry.ask()
   return {
+    handlers: [servePeer(askHalt, () => inquiry.answer())],
     async stop() {
+      inquiry.stop()
       requests.stop()
       stopRegistering()
       stopSwitching()
@@ -51,7 +58,7 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.moveMotion, ({ params: { change, ...options } }) => mesh.move(change, options)),
       serve(route.voteOnMotion, ({ params: { motion, yes } }) => mesh.vote(motion, yes)),
       serve(route.withdrawMotion, ({ params }) => mesh.withdraw(params.motion)),
-      serve(route.showRecovery, () => recovery.status()),
+      serve(route.showRecovery, () => inquiry.ask().then(() => recovery.status())),
       serve(route.recoverChain, ({ params: { without, accept } }) => {
         const keys = accept.map((peer) => keyOfMember(peer, node))
         return recovery.recover(without, keys).finally(requests.look)

@@ -1,17 +1,24 @@
 /** Puts the states in which a node gets no epochs into words. */
 import { findHindrance } from '../../../consensus/chain/participation/machine.ts'
 import type { Participant } from '../../../consensus/chain/participation/participant.ts'
+import type { MeshState } from '../../../consensus/chain/types.ts'
+import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { connectTo, FOLLOW_CHAIN, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { describeAbsent, missingQuorum, type Naming } from './documents.ts'
+import { halted } from './recovery/problems.ts'
+import type { HaltReport } from './types.ts'
 import { aheadOfEpochs } from './wal.ts'
 
-export function explainHindrance(participant: Participant): CodedError | undefined {
+export function explainHindrance(participant: Participant, mesh: MeshState, naming: Naming): CodedError | undefined {
   const { state, facts } = participant
   const hindrance = findHindrance(state, facts)
   if (hindrance === undefined) return undefined
   if (hindrance === 'stuck') return explainStuck(participant)
   if (hindrance === 'log-ahead') return aheadOfEpochs(facts.chain.height + 1, facts.logHeight!)
-  return new CodedError('E_SYNC_NOBODY', 'no connected node serves epochs', {
+  const absent = mesh.operators.length > 1 ? describeAbsent(mesh, naming) : undefined
+  const why = absent === undefined ? '' : `, and the chain has halted unless this node is cut off: ${absent}`
+  return new CodedError('E_SYNC_NOBODY', `no connected node serves epochs${why}`, {
     hint: suggest`check with kairos peers that a full node or a witness of the mesh is connected; if one runs at a new address, run ${connectTo({ on: 'fellow' })}`,
   })
 }
@@ -26,6 +33,12 @@ function explainStuck({ state: { refusal }, facts: { configured, chain, self } }
   return new CodedError('E_SYNC_PRUNED', `this node cannot catch up from epoch ${chain.height} yet${why}`, {
     hint: suggest`connect a full node of the cell ${self.cell} that is up to date, or run ${FOLLOW_CHAIN} with ${checkpoint}`,
   })
+}
+
+/** The report has only keys, so no text of a peer reaches the user. */
+export function explainReport({ absent, silenceMs }: HaltReport, state: MeshState, naming: Naming): CodedError {
+  const isConnected = (key: Uint8Array): boolean => !absent.some((one) => equalBytes(one, key))
+  return missingQuorum(state, { ...naming, isConnected }) ?? halted(silenceMs)
 }
 
 export function explainDuplicate(): CodedError {

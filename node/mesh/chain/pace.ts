@@ -37,6 +37,8 @@ export class ChainPace {
   #listen: ((isWanted: boolean) => void) | undefined
   #lastWake = { height: 0, at: -Infinity }
   #aliveAt: number
+  /** The time since which a quorum of validators has sent heartbeats. */
+  heardQuorumAt = -Infinity
   /** The height at which the last epoch first seemed overdue, for as long as that lasts. */
   #overdueAt: number | undefined
   /** The time of day minus the timers' clock, at the last pulse. It leaps when the machine was suspended. */
@@ -140,6 +142,7 @@ export class ChainPace {
     let power = 0
     const { at } = beats.sort((a, b) => b.at - a.at).find((beat) => isQuorum((power += beat.power), total))!
     if (at === -Infinity) return
+    this.heardQuorumAt = at
     this.#aliveAt = Math.max(this.#aliveAt, at)
     this.#adjustListening()
   }

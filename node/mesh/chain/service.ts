@@ -1,8 +1,9 @@
+import { addAbortListener } from 'node:events'
 import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { withWeight } from '../../../consensus/chain/sites.ts'
 import type { FinalEpoch, MeshState, Recovery } from '../../../consensus/chain/index.ts'
-import { isStalled } from '../../../consensus/chain/participation/machine.ts'
+import { isHalted, isStalled } from '../../../consensus/chain/participation/machine.ts'
 import type { Participant } from '../../../consensus/chain/participation/participant.ts'
 import { asReport } from '../../../consensus/chain/summaries/summary.ts'
 import type { BftTransport } from '../../../protocols/bft/index.ts'
@@ -11,7 +12,7 @@ import { requireReleased } from './member-exit.ts'
 import type { Handler } from '../../../protocols/shared/serve.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
 import type { ChainSummary } from './schemas.ts'
-import type { MeshOperations, ChainService, ChainServiceInit } from './types.ts'
+import type { MeshOperations, ChainService, ChainServiceInit, HaltReport } from './types.ts'
 import { createAttester, type Attester } from './attester.ts'
 import { CatchUp } from './catch-up/service.ts'
 import { DirectSummaries } from './reports/direct-summaries.ts'
@@ -23,7 +24,7 @@ import type { Gaps } from './gaps.ts'
 import { epochSources } from './epoch-sources.ts'
 import { createFollowing, syncClient, type ChainSync } from './sync/sync.ts'
 import { Motions } from './motions/motions.ts'
-import { explainDuplicate, explainHindrance } from './hindrances.ts'
+import { explainDuplicate, explainHindrance, explainReport } from './hindrances.ts'
 import { createParticipant } from './participation.ts'
 import { ChainPace } from './pace.ts'
 import { createNaming } from './peer-names.ts'
@@ -49,6 +50,7 @@ export class NodeChain implements ChainService {
   readonly directSummaries: DirectSummaries
   startHeight = 0
   last: FinalEpoch | undefined
+  inquire = async (): Promise<void> => undefined
   readonly #init: ChainServiceInit
   readonly #log
   readonly #mesh: Uint8Array
@@ -67,6 +69,8 @@ export class NodeChain implements ChainService {
   #attester: Attester | undefined
   #sync: Handler | undefined
   #follow: ChainSync | undefined
+  /** What a validator has last said of a halt, and when. */
+  #halt: (HaltReport & { at: number }) | undefined
   readonly #stopped = new AbortController()
 
   constructor(init: ChainServiceInit) {
@@ -279,7 +283,41 @@ export class NodeChain implements ChainService {
       return { isCutOff: false, silenceMs: 0 }
     const isAlone = this.#init.pollMs === undefined && epochSources(this.#init).length === 0
     const lacksQuorum = this.#isValidator && missingQuorum(state, this.#naming) !== undefined
-    return { isCutOff: isAlone || lacksQuorum || isStalled(this.#participant.facts), silenceMs: this.pace.silenceMs }
+    const isStill = isStalled(this.#participant.facts) || this.#reportedHalt !== undefined
+    return { isCutOff: isAlone || lacksQuorum || isStill, silenceMs: this.pace.silenceMs }
+  }
+
+  describeHalt(): HaltReport {
+    const { state } = this
+    return {
+      isHalted: missingQuorum(state, this.#naming) !== undefined || isHalted(this.#participant.facts),
+      height: state.height,
+      absent: state.validators.map(({ key }) => key).filter((key) => !this.#naming.isConnected(key)),
+      silenceMs: Math.round(this.pace.silenceMs),
+    }
+  }
+
+  noteHalt(report: HaltReport): void {
+    this.#halt = report.isHalted ? { ...report, at: clock.now() } : undefined
+  }
+
+  /** A later epoch refutes a report, and so do heartbeats of a quorum. */
+  get #reportedHalt(): CodedError | undefined {
+    const halt = this.#halt
+    if (halt === undefined || this.#isValidator || this.state.height > halt.height) return undefined
+    if (this.pace.heardQuorumAt > halt.at) return undefined
+    return explainReport({ ...halt, silenceMs: halt.silenceMs + clock.now() - halt.at }, this.state, this.#naming)
+  }
+
+  async reach(height: number, signal: AbortSignal): Promise<void> {
+    if (this.state.height >= height) return
+    const reached = Promise.withResolvers<void>()
+    const stopListening = this.onFinal((_final, state) => void (state.height >= height && reached.resolve()))
+    const aborting = addAbortListener(signal, () => reached.resolve())
+    this.#follow?.wake()
+    await reached.promise
+    stopListening()
+    aborting[Symbol.dispose]()
   }
 
   /** Handles the `HEIGHT:CID` in a peer's status, which is an unverified hint. */
@@ -421,8 +459,8 @@ export class NodeChain implements ChainService {
     if (this.#participant.state.duty === 'duplicate') return explainDuplicate()
     return (
       this.recovery.problem ??
-      explainHindrance(this.#participant) ??
-      (this.#isValidator ? missingQuorum(this.state, this.#naming) : undefined) ??
+      explainHindrance(this.#participant, this.state, this.#naming) ??
+      (this.#isValidator ? missingQuorum(this.state, this.#naming) : this.#reportedHalt) ??
       this.recovery.silence
     )
   }

@@ -33,6 +33,13 @@ export interface ChainService extends Service, MeshOperations {
   readonly isCurrent: boolean
   /** Whether this node has lost the chain's other members, and how long they have given no sign of life. */
   readonly contact: { readonly isCutOff: boolean; readonly silenceMs: number }
+  /** Asks the validators whether the chain has halted, so that `summary` and `contact` are up to date. It never rejects. */
+  inquire: () => Promise<void>
+  /** What this validator tells a node that inquires. */
+  describeHalt(): HaltReport
+  noteHalt(report: HaltReport): void
+  /** Resolves when this node has the epoch of that height, or when the signal aborts. */
+  reach(height: number, signal: AbortSignal): Promise<void>
   /** Offers a cell's summary with valid signatures for the coming epochs. */
   onSummary(envelope: Uint8Array, summary: SignedSummary): void
   readonly directSummaries: Pick<DirectSummaries, 'send' | 'listen'>
@@ -70,6 +77,15 @@ export interface ChainService extends Service, MeshOperations {
   readonly pace: Pick<ChainPace, 'wake' | 'wakeWhile' | 'connect' | 'isNews' | 'receive'>
   /** Hooks for the metrics. */
   readonly observe: MeshObserver
+}
+
+export interface HaltReport {
+  isHalted: boolean
+  /** The height of the validator's last final epoch. */
+  height: number
+  /** The keys of the validators that it is not connected to. */
+  absent: Uint8Array[]
+  silenceMs: number
 }
 
 export interface MeshObserver {

@@ -36,14 +36,16 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.showMetrics, async () => text(await metrics.scrape(), metrics.registry.contentType)),
       serve(route.showId, () => operations.id()),
       serve(route.showVersion, () => operations.version()),
-      serve(route.showStatus, () => operations.status()),
+      serve(route.showStatus, () => node.chain.inquire().then(() => operations.status())),
       serve(route.runDoctor, async ({ caller, onNode }) => {
+        await node.chain.inquire()
         // On the node's own machine, the command checks the files itself.
         const findings = await ((caller.peer ?? onNode) === undefined ? operations.doctor() : examineAll(node))
         const incidents = listIncidents(node, findings)
         return { findings, ...(incidents.length > 0 && { incidents }) }
       }),
       serve(route.showHealth, async () => {
+        await node.chain.inquire()
         const findings = await examineAll(node)
         return judgeHealth([...findings, ...listIncidents(node, findings)])
       }),

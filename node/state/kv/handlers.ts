@@ -1,10 +1,10 @@
 import type * as kv from '../../../consensus/kv/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { printable } from '../../base/cli/text.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
-import type { PeerNode } from '../../mesh/membership/index.ts'
 import { compactedError, kvError } from './check.ts'
 import * as route from './routes.ts'
 import type { WatchRow } from './schemas.ts'
@@ -15,7 +15,7 @@ import type { KeyService, LeaseState, WatchResponse } from './types.ts'
 /** A page of the largest values stays within the limit of an answer. */
 const PRESENT_PAGE = 160
 
-export function createHandlers(node: PeerNode, keys: KeyService): Handler[] {
+export function createHandlers(node: NodeContext, keys: KeyService): Handler[] {
   return [
     serve(route.putKey, async ({ params, caller }) => {
       const json = new Translator(params)
@@ -88,7 +88,7 @@ async function change(keys: KeyService, caller: Caller, operation: kv.Operation)
   )
 }
 
-async function getKey(node: PeerNode, keys: KeyService, call: Call<ParamsOf<typeof route.getKey>>) {
+async function getKey(node: NodeContext, keys: KeyService, call: Call<ParamsOf<typeof route.getKey>>) {
   const { params, caller, signal } = call
   const { cell = node.membership.self.cell, revision, stale } = params
   const json = new Translator(params)
@@ -100,7 +100,7 @@ async function getKey(node: PeerNode, keys: KeyService, call: Call<ParamsOf<type
   const found = read === undefined ? await readShared(node, cell, key, signal) : read.kvs[0]
   if (found !== undefined) return { ...json.entry(found), revision: read?.revision ?? found.modRevision }
   const message = printable(`the key ${Buffer.from(key).toString()} does not exist${isOwn ? '' : ` in ${cell}`}`)
-  const hint = isOwn ? '`kairos kv ls` lists the keys' : 'a new key is visible to other cells within seconds'
+  const hint = isOwn ? '`kairos kv ls` lists the keys' : `\`kairos kv ls shared/\` in ${cell} lists its shared keys`
   throw kvError('E_KV_KEY_NOT_FOUND', message, hint)
 }
 

@@ -78,14 +78,16 @@ export function servePeers(node: NodeContext, store: LocalStore): Handler[] {
   return [
     servePeer(readKeys, answer),
     servePeer(writeKeys, answer),
-    servePeer(proveKey, ({ params }, { allow, cell }) => {
+    servePeer(proveKey, async ({ params }, { allow, cell }) => {
       requireRight(allow, [READ], resourceOf(params))
       if (cell !== node.membership.self.cell && isUnconfirmed(node.cellState!.tree, SHARED_KEYS))
         throw new CodedError(
           'E_FORBIDDEN',
           'its shared keys wait for `kairos share confirm` after a restore or a recovery',
         )
-      return prove(store.view, params, node.use(names).proveEntry)
+      const { proveEntry, isOverdue } = node.use(names)
+      const isLate = await isOverdue(params.root)
+      return prove(store.view, params, proveEntry, isLate)
     }),
   ]
 }

@@ -2,16 +2,15 @@ import { hash } from 'node:crypto'
 import * as kv from '../../../consensus/kv/index.ts'
 import { entryIn } from '../../../consensus/light/state-entry.ts'
 import { decodeBounded } from '../../../protocols/shared/codec.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
+import { names } from '../../files/names/index.ts'
 import { callNode } from '../../mesh/calls/index.ts'
-import { fullNodesOf, type PeerNode } from '../../mesh/membership/index.ts'
 import { checkRange, kvError } from './check.ts'
 import { proveKey } from './peer-routes.ts'
 import { Responder } from './responses.ts'
-
-const MAX_ASKED = 4
 
 /**
  * `path` has the blocks from the root to the entry `feature/kv-shared/NAME`, where NAME is the SHA-256 of the key in base64url.
@@ -37,17 +36,25 @@ function provedEntry({ key, root }: Question, path: readonly Uint8Array[]) {
   return entry && kv.sharedSchema.parse(decodeBounded('shared key', entry))
 }
 
-/** Proves what a shared key was in an attested state. If the key has changed since, its value comes from history. */
+/**
+ * Proves what a shared key was in an attested state. If the key has changed since, its value comes from history.
+ *
+ * @param isOverdue - a newer state should have been signed by now, so a changed key is refused
+ */
 export async function prove(
   view: kv.KeyView,
   question: Question,
   pathTo: (name: string, root: Uint8Array) => Promise<Uint8Array[]> | Uint8Array[],
+  isOverdue = false,
 ): Promise<Proof> {
   const { key, root } = question
   const path = await pathTo(entryName(key), root)
   const [, , mod] = provedEntry(question, path) ?? []
+  const isCurrent = view.record(keyOf(key))?.[1] === mod
+  if (isOverdue && !isCurrent)
+    throw kvError('E_KV_UNPROVEN', 'the key has changed, and no majority of the cell has signed the change yet')
   if (mod === undefined) return { path, value: new Uint8Array(0) }
-  const revision = view.record(keyOf(key))?.[1] === mod ? 0 : Math.max(mod, view.meta.kept - 1)
+  const revision = isCurrent ? 0 : Math.max(mod, view.meta.kept - 1)
   const [found] = (await new Responder().range(view, { key, revision })).kvs
   if (found?.modRevision !== mod) throw kvError('E_KV_UNPROVEN', 'the attested value has been compacted')
   return { path, value: found.value }
@@ -62,26 +69,15 @@ export function verify(question: Question, { path, value }: Proof): kv.KeyValue 
   return { key: question.key, value, createRevision, modRevision, version, lease: '', expires: 0 }
 }
 
-/** Reads a key of another cell as that cell last attested it to the chain. No single member needs to be trusted. */
-export async function readShared(node: PeerNode, cell: string, key: Uint8Array, ended: AbortSignal) {
+/** Reads a key of another cell from the newest state that a majority of that cell has signed. */
+export function readShared(node: NodeContext, cell: string, key: Uint8Array, signal: AbortSignal) {
   entryName(key)
-  const { operators } = node.chain.state
-  const operator = operators.find((one) => one.cell === cell)
-  if (operator === undefined)
-    throw new CodedError('E_CELL_UNKNOWN', `the mesh has no cell ${cell}`, {
-      hint: `the cells are ${operators.map((one) => one.cell).join(', ')}`,
-    })
-  const root = operator.attested?.root
-  let why = 'it has not attested its state yet'
-  for (const peer of root === undefined ? [] : fullNodesOf(node, cell).slice(0, MAX_ASKED)) {
-    try {
-      const question = { key, root: root! }
-      return verify(question, await callNode(node, peer, proveKey, question, { signal: ended, openMs: 5000 }))
-    } catch (error) {
-      ended.throwIfAborted()
-      why = messageOf(error)
-    }
-  }
   const hint = `try again in a moment; \`kairos peers\` shows whether a node of ${cell} is connected`
-  throw kvError('E_KV_UNPROVEN', `no node can currently prove the keys of ${cell}: ${why}`, hint)
+  return node.use(names).readState({
+    cell,
+    signal,
+    prove: async (peer, { root }) =>
+      verify({ key, root }, await callNode(node, peer, proveKey, { key, root }, { signal, openMs: 5000 })),
+    failure: (why) => kvError('E_KV_UNPROVEN', `no node can currently prove the keys of ${cell}: ${why}`, hint),
+  })
 }

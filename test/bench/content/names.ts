@@ -1,16 +1,9 @@
-import type { Ed25519PublicKey } from '@libp2p/interface'
-import { fromSorted, pathTo, root, type Tree } from '../../../consensus/cell-state/index.ts'
+import { fromSorted, pathTo, root } from '../../../consensus/cell-state/index.ts'
 import { versionsIn } from '../../../consensus/light/name-proof.ts'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { CellState } from '../../../node/mesh/cell/types.ts'
 import { agreedNames } from '../../../node/files/pins/marks/name-readers.ts'
-import type { NodeContext } from '../../../node/base/host/node-context.ts'
-import { AttestedStates } from '../../../node/files/names/attested-states.ts'
 import { OwnNames } from '../../../node/files/names/own-names.ts'
-import { NameProofs, partsOf, rootIn } from '../../../node/files/names/proofs.ts'
-import { createLog } from '../../../node/base/telemetry/log.ts'
-import { createQueryHandler } from '../../../protocols/query/index.ts'
-import { connect, startLibp2p } from '../../helpers/network/libp2p-pair.ts'
 import { quantile, type Figure, type Report } from '../figure.ts'
 
 const COUNT = 100_000
@@ -40,37 +33,15 @@ export async function benchNames(): Promise<Report> {
     }
   }
   const { signal } = new AbortController()
-  const elsewhere = await cellElsewhere(tree)
   return {
     figures: [
       await timed('first page of `name ls`', '≤ 50', 100, () => own.page({ limit: 100 }, () => true, signal)),
       await timed('resolving a name', '≤ 1', 10_000, (turn) => own.history(nameAt(turn), signal)),
-      await timed('resolving a name of another cell', '≤ 50', 1_000, (turn) => elsewhere.find(nameAt(turn))),
-      await timed('of that, proving the name and checking the proof', undefined, 1_000, prove),
+      await timed('proving a name and checking the proof', undefined, 1_000, prove),
       await timed('refusing a name that there is not, with the nearest', undefined, 100, mistype),
     ],
     remarks: [`A cell with ${COUNT.toLocaleString('en')} names; 95 of 100 questions take no longer.`],
   }
-}
-
-/** A node that asks a member of another cell, over a connection of its own. */
-async function cellElsewhere(tree: Tree) {
-  const [asked, asking] = [await startLibp2p(), await startLibp2p()]
-  const log = createLog({ level: 'silent', format: 'structured' }).forComponent('bench')
-  const states = new AttestedStates({ attested: { tree, index: 1 }, subscribe: () => () => undefined } as never)
-  states.start()
-  const serve = async function* (_what: string, { name, root }: Record<string, unknown>) {
-    yield* partsOf(states.prove(String(name), rootIn(root)))
-  }
-  await createQueryHandler({ libp2p: asked, topics: ['names'], serve, log }).start()
-  await connect(asking, asked)
-  const member = asked.peerId.publicKey as Ed25519PublicKey
-  const operator = { cell: 'there', members: [member.raw], attested: { root: root(tree).bytes } }
-  const self = { peerId: asking.peerId.toString() }
-  const node = { chain: { state: { operators: [operator] } }, network: { libp2p: asking }, membership: { self } }
-  const proofs = new NameProofs(node as unknown as NodeContext, undefined)
-  const { signal } = new AbortController()
-  return { find: (name: string) => proofs.find('there', name, signal) }
 }
 
 async function timed(

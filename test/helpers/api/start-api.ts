@@ -91,6 +91,7 @@ async function featuresOf(
     ...node,
     chain: {
       summary: () => CHAIN,
+      inquire: async () => undefined,
       async *epochs() {},
       observe: {},
       trust: { confidence: async () => 'confirmed' },

@@ -53,6 +53,23 @@ describe(`a cell of today whose friend still runs release ${LAST_RELEASE}`, func
     await eventually('the copy is held', async () => /friend.*held/.test(await copy()))
   })
 
+  for (const [owner, reader, cell, other] of [
+    ['desk', 'friend', 'home', 'friend'],
+    ['friend', 'desk', 'friend', 'home'],
+  ])
+    it(`lets ${reader} read each version of a name and a key of ${owner}`, async () => {
+      const did = (node, args, input?) => stage.did(node, args, { input, ...(node === 'friend' && { bin }) })
+      const reads = (text, ...args) =>
+        eventually(`${reader} reads ${text}`, async () => (await did(reader, args).catch(String)).trim() === text)
+      for (const text of [`first of ${owner}`, `second of ${owner}`]) {
+        const added = (await did(owner, ['add', '-Q', '-', '--pin'], text)).trim()
+        await did(owner, ['name', 'set', 'news', added, '--share', other])
+        await did(owner, ['kv', 'set', 'shared/news', text])
+        await reads(text, 'cat', `@${cell}/news`)
+        await reads(text, 'kv', 'get', 'shared/news', '--cell', cell)
+      }
+    })
+
   for (const asker of ['desk', 'friend'])
     it(`agrees on a module that ${asker} has checked, and disputes no script`, async () => {
       async function check(name, program) {

@@ -105,7 +105,7 @@ function tellOfSharing(io: Io, { shared, hosts = [], pinName, ...flags }: Job): 
   const readers = [...new Set([flags.share ?? [], flags.with ?? []].flat())].filter((word) => word !== 'none')
   if (readers.length === 0) return
   if (shared?.isReadable === false)
-    warn(io, 'Others can read this version by name only when the chain advances. `kairos status` shows who is away.')
+    warn(io, 'Others cannot read this version by name yet. `kairos status` shows who is away, or what is awaited.')
   const next = shared
     ? ` as @${shared.cell}/${pinName}; repeat this command to publish a new version`
     : '; `kairos share ls` lists all shares'

@@ -114,7 +114,7 @@ function describeSeat({ operator, cell }: InviteDocument): string[] {
   const { weight, share, isNeeded, awaited } = operator
   const vote = weight === 0 ? 'no vote' : `a vote: ${Math.round(100 * share)} % of the power`
   const need = isNeeded
-    ? `While the machines of ${cell} are off, the chain halts: votes and new versions from other owners wait, and each owner’s own files keep working. For a friend who only keeps copies, add --weight 0.`
+    ? `While the machines of ${cell} are off, the chain halts: votes and T_global wait, and the other owners’ files and shares keep working. For a friend who only keeps copies, add --weight 0.`
     : `The chain goes on while the machines of ${cell} are off${weight === 0 ? '' : ', as long as over two thirds of the power are on'}.`
   const others = `Once ${cell} has joined, \`kairos status\` asks ${someOf(awaited)} to vote on the admission.`
   return [`The ticket gives ${cell} ${vote}. ${need}`, ...(awaited.length > 0 ? [others] : [])]

@@ -91,8 +91,10 @@ describe('documents of the chain', () => {
     const problem = missingQuorum(state, naming)!
     expect([problem.code, problem.message]).to.deep.equal([
       'E_MESH_NO_QUORUM',
-      'no epoch becomes final: node 1, node 2 are not connected',
+      'no epoch becomes final: node 1 of operator 1, node 2 of operator 2 are not connected',
     ])
+    const unmet = { ...naming, named: (key) => ({ peerId: peerIdOf(key), name: peerIdOf(key) }) }
+    expect(missingQuorum(state, unmet)!.message).to.include('final: operator 1, operator 2 are not')
   })
 
   it('give percentiles of decisions, and none before the first', () => {

@@ -392,6 +392,8 @@ describe('the store of keys', () => {
     expect(() => verify(about('shared/price'), { ...proof, value: b('4') })).to.throw('does not match')
     expect(() => verify(about('shared/price'), { ...proof, path: proof.path.slice(0, -1) })).to.throw('end too early')
     expect(verify(about('shared/none'), await proofOf('shared/none'))).to.equal(undefined)
+    const late = (key) => codeOf(prove(cell.store.view, about(key), (name) => pathTo(attested, name), true))
+    expect([await late('shared/price'), await late('shared/none')]).to.deep.equal(['E_KV_UNPROVEN', 'ok'])
     expect(await codeOf(proofOf('private'))).to.equal('E_INVALID_INPUT')
   })
 
