@@ -303,7 +303,9 @@ export class RecoveryOperations {
     const { without, obstacles } = recovery.recoverer
     if (without === undefined) return []
     // The others are not to blame if this node cannot reach their epoch without a person's help.
-    const stuck = findHindrance(participant.state, this.#facts) === 'stuck' && explainHindrance(participant)
+    const stuck =
+      findHindrance(participant.state, this.#facts) === 'stuck' &&
+      explainHindrance(participant, this.#state, this.#init.naming)
     // An operator may stay out because the missing epochs already have the removal or generation that this node asks for.
     const isBehind = stuck && obstacles.some(({ kind }) => kind === 'operator')
     const all = isBehind ? [{ kind: 'catching-up' } as const, ...obstacles] : obstacles
