@@ -183,6 +183,7 @@ describe('a node that goes', function () {
     await mesh.connect('old', 'desk')
     await mesh.did('desk', 'member', 'rm', 'old')
     assert.match(await mesh.did('desk', 'reg', 'get', 'crew/plan'), /south/)
+    assert.match(await type('old', 'reg set crew/plan west'), /error/)
   })
 
   it('hands in the adds that wait for the cell', async () => {

@@ -3,8 +3,12 @@ import { pinOf, pins as listPins } from '../../../consensus/cell-state/index.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { NO_CONTENT } from '../../files/content/disabled.ts'
-import type { Content } from '../../files/content/index.ts'
-import { requireRight } from '../../base/host/member-limit.ts'
+import type { Content, DataGuard } from '../../files/content/index.ts'
+import { callerWithin, requireRight } from '../../base/host/member-limit.ts'
+import { READERS } from '../../base/host/query-topic.ts'
+import { callerOf } from '../../base/http/call-signals.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { kindsClosedTo } from '../../files/pins/claims/readers.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import { circleOf, isOfCell, readsAllContent } from '../../mesh/membership/of-cell.ts'
 import { names } from '../../files/names/feature.ts'
@@ -49,15 +53,11 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       search: { circleOf: (peer) => circleOf(membership, `${peer}`), dialHolders: (all) => dialHolders(services, all) },
       describeAbsence: (root) => describeAbsence(services, root),
       resolveName: (path, signal, at) => runtime.features.use(names).resolvePath(path, signal, at),
+      guardOf: (signal) => guardOf(runtime, callerOf(signal)),
       members: {
         mayPush: (peer) => isOfCell(membership, peer, ['full', 'light']),
         authorizePush: (peer) => requireRight(membership.limitOf(peer), ['content.add']),
-        filterFor: (peer) =>
-          readsAllContent(membership, `${peer}`)
-            ? undefined
-            : async (cid) =>
-                membership.self.role !== 'witness' &&
-                (await runtime.features.load(sharedContent)).mayServe(`${peer}`, cid),
+        filterFor: (peer) => filterFor(runtime, membership, `${peer}`),
         judge: services.judge,
         refused: (_peer, code) => pinCounts.refused('blocks', code),
         transferred: (what, blocks, bytes) => pinCounts.transferred(what, blocks, bytes),
@@ -66,6 +66,29 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
     })
   })
   return runtime.late.content
+}
+
+/** Returns the test of the blocks that a peer may fetch, or undefined if it may fetch all. */
+function filterFor(runtime: Runtime, membership: Agreeing['membership'], peerId: string) {
+  const shared = () => runtime.features.load(sharedContent)
+  if (!readsAllContent(membership, peerId))
+    return async (cid: CID) => membership.self.role !== 'witness' && (await shared()).mayServe(peerId, cid)
+  const limit = membership.limitOf(peerId)
+  const reader = limit && { ...callerWithin(limit, peerId), peerId }
+  if (reader === undefined || !READERS.includes(membership.self.role) || kindsClosedTo(reader).length === 0)
+    return undefined
+  return async (cid: CID) => (await shared()).featureData.mayRead(reader, cid)
+}
+
+/** Witnesses and relays accept no caller with limited rights. */
+function guardOf(runtime: Runtime, caller: Caller): DataGuard | undefined {
+  if (kindsClosedTo(caller).length === 0) return undefined
+  const data = async () => (await runtime.features.load(sharedContent)).featureData
+  return {
+    requireBlock: async (cid, signal) => (await data()).requireBlock(caller, cid, signal),
+    requireBelow: async (root, options, signal) => (await data()).requireBelow(caller, root, options, signal),
+    noteSent: async (cid) => (await data()).noteSent(caller, cid),
+  }
 }
 
 /** Dials the full nodes, or in a large mesh those of the cell. A thorough search draws from all, and from its light nodes. */

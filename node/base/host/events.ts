@@ -19,6 +19,8 @@ export interface EventRight {
   action: string
   /** The field of the event's data that holds the resource. Without it, the token needs the action for all resources. */
   resource?: string
+  /** The field of the event's data that may list further actions, of which the token needs one. */
+  oneOf?: string
 }
 
 interface EventLogOptions {
@@ -62,6 +64,8 @@ export class EventLog {
     if (may === undefined || type === 'gap') return true
     const right = this.#rights[type]
     if (right === undefined || !may('event.read', type)) return false
+    const further = right.oneOf === undefined ? undefined : data[right.oneOf]
+    if (Array.isArray(further) && !further.some((action) => may(String(action), { prefix: '' }))) return false
     const resource = right.resource === undefined ? undefined : data[right.resource]
     return may(right.action, typeof resource === 'string' ? resource : { prefix: '' })
   }

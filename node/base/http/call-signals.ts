@@ -1,3 +1,4 @@
+import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { OWNER, type Caller } from './caller.ts'
 
 // Every operation takes the signal of the call that it serves. Code far below a handler therefore finds its caller by
@@ -11,6 +12,11 @@ export function withCaller(signal: AbortSignal, caller: Caller, params?: Record<
   if (params?.['stale'] === true) staleCalls.add(signal)
   callers.set(signal, caller)
   return signal
+}
+
+/** For a feature that reads its own data on behalf of a call that it has allowed. The work still ends with the call. */
+export function asOwnWork(signal: AbortSignal): AbortSignal {
+  return anySignal([signal])
 }
 
 /** Whether work serves a call, and is not the node's own. */

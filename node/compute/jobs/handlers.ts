@@ -4,6 +4,7 @@ import { requestOf } from '../../../consensus/cell-state/index.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { asOwnWork } from '../../base/http/call-signals.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
@@ -140,7 +141,7 @@ export function readHandlers(parts: Parts): Handler[] {
     serve(jobLogs, async ({ params, caller, signal }) => {
       await cell.read()
       const job = findReadable(parts, caller, params.id)
-      let stderr = job.end?.log === undefined ? '' : await text(node.content.cat(job.end.log, {}, signal))
+      let stderr = job.end?.log === undefined ? '' : await text(node.content.cat(job.end.log, {}, asOwnWork(signal)))
       if (job.isAssigned) stderr = Buffer.from((await progressOf(parts, job, signal)).log).toString()
       return { id: job.id, state: stateOf(job), stderr, result: job.end?.result ?? null }
     }),

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import * as dagCbor from '@ipld/dag-cbor'
+import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { isNamed, parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -7,6 +8,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import { names, demandNameIn } from '../../files/names/index.ts'
+import { requireNoPrivateLink, sharingRisk } from '../../files/pins/index.ts'
 import { MAX_SPEC_BYTES, type Terms } from './commands.ts'
 import { otherCells } from './operators/checker.ts'
 import type { JobRequest } from './routes.ts'
@@ -53,6 +55,14 @@ function checkedTerms(node: NodeContext, request: Request, held: Terms['held']):
   return { name, labels, ...(region && { region }), held, isIdle: request.idle, timeLimitSeconds, operators, agree }
 }
 
+/** The operators that check a job get its inputs with all that they link to, and a stranger may have chosen those links. */
+async function requireLendable(node: NodeContext, root: CID, signal: AbortSignal): Promise<void> {
+  if ((await sharingRisk(node, `${root}`, signal)) === undefined) return
+  const hint = (link: CID): string =>
+    `check it with \`kairos ls ${root}\`; to give them ${link} too, fetch the input with \`kairos get\` and name the files`
+  await requireNoPrivateLink(node, { root, audience: otherCells(node), hint }, signal)
+}
+
 /** Resolves the paths of a request, and notes which nodes hold its inputs. `request.after` must be a whole id. */
 export async function submissionOf(
   node: NodeContext,
@@ -69,6 +79,8 @@ export async function submissionOf(
     const holders = pin?.allocations ?? ((await node.content.has(root)) ? [node.membership.self.peerId] : [])
     if (isInput) for (const holder of holders) held.set(holder, (held.get(holder) ?? 0) + 1)
     const cid = (segments.length === 0 ? root : await node.content.resolve(path, signal)).toV1().toString()
+    await node.content.guardOf(signal)?.requireBelow(CID.parse(cid), {}, signal)
+    if (request.operators > 1) await requireLendable(node, root, signal)
     // No member could decode a job with a longer CID once it is agreed.
     if (cid.length <= MAX_CID_LENGTH) return cid
     throw invalid(`a CID in a job may have at most ${MAX_CID_LENGTH} characters`, 'add the content with `kairos add`')
@@ -79,7 +91,10 @@ export async function submissionOf(
   if (after !== undefined && AFTER_INPUT in request.inputs)
     throw invalid(`the input "${AFTER_INPUT}" is the result of the job that this one follows`, 'rename the input')
   // The job will read a result whose CID is not known yet, so no prefix can cover that of somebody else's job.
-  if (after !== undefined && !caller.owns?.('content.read', after)) demand(caller, 'content.read', ALL_RESOURCES)
+  if (after !== undefined && !caller.owns?.('content.read', after)) {
+    demand(caller, 'content.read', ALL_RESOURCES)
+    demand(caller, 'job.read', after)
+  }
   const parsed: Spec = {
     v: 1,
     program: await resolve(request.program, false),

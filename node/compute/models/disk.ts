@@ -4,6 +4,7 @@ import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
+import { asOwnWork } from '../../base/http/call-signals.ts'
 import { humanSize } from '../../base/cli/text.ts'
 import { countBuffers } from '../../base/host/heap.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -99,7 +100,7 @@ export class Disk {
     if ((await hashOf(file, signal).catch(() => undefined)) === sha256) return
     await mkdir(dirname(file), { recursive: true, mode: 0o700 })
     await rm(file, { force: true })
-    await writeFile(file, this.#node.content.cat(`${cid}/${path}`, { length: size }, signal), { signal })
+    await writeFile(file, this.#node.content.cat(`${cid}/${path}`, { length: size }, asOwnWork(signal)), { signal })
     if ((await hashOf(file, signal)) !== sha256) throw corrupt(path, 'its SHA-256 is not the one in model.json')
   }
 

@@ -25,6 +25,7 @@ import type {
   Content,
   ContentInit,
   ContentOperations,
+  DataGuard,
   OriginOptions,
   RepoOperations,
   Sending,
@@ -211,6 +212,17 @@ class ContentService implements Content {
     return this.#running().operation(options)
   }
 
+  guardOf(signal: AbortSignal): DataGuard | undefined {
+    return this.#init.guardOf?.(signal)
+  }
+
+  fetchingFor(signal: AbortSignal, options?: FetchOptions): GetBlock {
+    const [get, guard] = [this.fetching(options), this.guardOf(signal)]
+    if (guard === undefined) return get
+    const guarded: GetBlock = (cid, ended) => guard.requireBlock(cid, ended).then(() => get(cid, ended))
+    return Object.assign(guarded, get)
+  }
+
   async pushTo(peer: PeerId, signal: AbortSignal): Promise<Push> {
     this.#running()
     return this.#blocks!.pushTo(peer, signal)
@@ -231,7 +243,7 @@ class ContentService implements Content {
     hooks: AddHooks = {},
   ): AsyncGenerator<AddRow> {
     this.#running()
-    const lease = hooks.lease ?? this.local.hold()
+    const [lease, guard] = [hooks.lease ?? this.local.hold(), this.guardOf(signal)]
     let told: Promise<unknown> = Promise.resolve()
     const store = {
       put: async (cid: CID, bytes: Uint8Array): Promise<CID> => {
@@ -242,6 +254,7 @@ class ContentService implements Content {
         const turn = told.then(() => stored).then(() => hooks.onBlock?.(cid, bytes))
         told = turn.catch(() => undefined)
         await turn
+        await guard?.noteSent(cid, signal)
         return cid
       },
     }
@@ -395,7 +408,7 @@ class ContentService implements Content {
     { isForSending }: Sending = {},
   ): Promise<{ cid: CID; tree: TreeOptions }> {
     const parsed = parsePath(isNameOrLabel(path) ? await this.resolveName(path, signal) : path)
-    const tree = { get: this.#running().operation({ isReadOnly: true, isForSending }), signal }
+    const tree = { get: this.fetchingFor(signal, { isReadOnly: true, isForSending }), signal }
     return { cid: await resolvePath(parsed, tree), tree }
   }
 

@@ -21,6 +21,8 @@ export const NO_CONTENT: Content = {
   has: async () => false,
   servedBytes: 0,
   listBlocks: refuse,
+  guardOf: () => undefined,
+  fetchingFor: refuse,
   sizeOf: refuse,
   isHeldBy: refuse,
   built: { add: refuse, find: async () => 'none', sweep: async () => undefined },

@@ -46,6 +46,7 @@ export type {
   Content,
   ContentInit,
   ContentOperations,
+  DataGuard,
   NameResolver,
 } from './types.ts'
 export { decodeNode, type UnixFsNode } from './unixfs-node.ts'

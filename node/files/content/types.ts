@@ -17,7 +17,19 @@ import type { Layout } from './layout.ts'
 import type { Lease, LocalPins } from './pins/index.ts'
 import type { AddRow, GcRow, LsRow, RepoStatDocument, StatDocument, VerifyRow } from './schemas.ts'
 
+/** Keeps the data of features from a caller that lacks their rights. */
+export interface DataGuard {
+  /** @throws {CodedError} E_FORBIDDEN */
+  requireBlock(cid: CID, signal: AbortSignal): Promise<void>
+  /** Checks all that a root links to, before it is pinned, named or computed on. @throws {CodedError} E_FORBIDDEN */
+  requireBelow(root: CID, options: { isWhole?: boolean }, signal: AbortSignal): Promise<void>
+  /** The caller has sent the bytes of this block, so they are no secret to it. */
+  noteSent(cid: CID, signal: AbortSignal): Promise<void>
+}
+
 export interface ContentInit {
+  /** Returns the guard of the call that has this signal, or undefined if its caller may read everything. */
+  guardOf?: (signal: AbortSignal) => DataGuard | undefined
   /** A running libp2p, which is restarted only together with this service. */
   libp2p: Libp2p
   datastore: Datastore
@@ -110,6 +122,10 @@ export interface Content extends Service, ContentOperations {
   mayServe(peerId: string, cid: CID): Promise<boolean>
   /** Registers content that gives way when a writer finds the store full and a sweep does not help. */
   yieldRoom(content: YieldingContent): void
+  /** Returns the guard of the call that has this signal. `open` and all that reads a path ask it by themselves. */
+  guardOf(signal: AbortSignal): DataGuard | undefined
+  /** As `fetching`, but with the rights of the call that has this signal. */
+  fetchingFor(signal: AbortSignal, options?: FetchOptions): GetBlock
   /** Turns a name into `CID[/path]`. */
   resolveName: NameResolver
   /** CID of `CID[/path]`; what is on the way is fetched. */

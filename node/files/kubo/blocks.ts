@@ -43,7 +43,7 @@ export function plainPath(arg: string): string {
 export function blockHandlers(node: NodeContext): Handler[] {
   const read = async (call: Call<{ arg: string[] }>) => {
     const { cid, rest } = await locate(node, call, call.params.arg[0]!)
-    return { cid, rest, bytes: await node.content.fetching()(cid, call.signal) }
+    return { cid, rest, bytes: await node.content.fetchingFor(call.signal)(cid, call.signal) }
   }
   return [
     serve(route.resolve, async (call) => {
@@ -144,6 +144,7 @@ async function putBlocks(
       const cid = CID.create(version, code, await sha256.digest(bytes))
       await watch.beforeStore(cid, bytes)
       await content.put(cid, bytes, lease)
+      await content.guardOf(signal)?.noteSent(cid, signal)
       if (params.pin) await api.call(addPin, { path: String(cid) }, { caller, signal })
       stored.push({ cid: String(cid), size: bytes.length })
     }
@@ -165,7 +166,7 @@ export async function locate(
   const path = plainPath(arg)
   demand(caller, 'content.read', path)
   const { root, segments } = parsePath(isNamed(path) ? await node.use(names).resolvePath(path, signal) : path)
-  const get = node.content.fetching()
+  const get = node.content.fetchingFor(signal)
   let [cid, rest]: [CID, string[]] = [root, []]
   let value: unknown
   for (const name of segments) {

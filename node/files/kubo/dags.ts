@@ -17,10 +17,12 @@ const MAX_SEEN = 1_000_000
 /** The commands that walk a DAG. */
 export function dagHandlers(node: NodeContext): Handler[] {
   return [
-    serve(route.dagStat, async (call) => json(await stat(await rootsOf(node, call), blocksOf(node), call.signal))),
+    serve(route.dagStat, async (call) =>
+      json(await stat(await rootsOf(node, call), blocksOf(node, call.signal), call.signal)),
+    ),
     serve(route.refs, async (call) => {
       const options = refOptions(call.params)
-      return jsonLines(call, refs(await rootsOf(node, call), options, blocksOf(node), call.signal))
+      return jsonLines(call, refs(await rootsOf(node, call), options, blocksOf(node, call.signal), call.signal))
     }),
   ]
 }
@@ -37,8 +39,8 @@ async function rootsOf(node: NodeContext, call: Call<{ arg: string[] }>): Promis
   return roots
 }
 
-function blocksOf({ content }: NodeContext): GetBlock {
-  const get = content.fetching()
+function blocksOf({ content }: NodeContext, call: AbortSignal): GetBlock {
+  const get = content.fetchingFor(call)
   return async (cid, signal) => (isInline(cid) ? cid.multihash.digest : get(cid, signal))
 }
 

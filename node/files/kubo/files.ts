@@ -63,7 +63,7 @@ async function cat(node: NodeContext, call: Call<ParamsOf<typeof route.cat>>): P
   const ranges: { path: string; offset: number; length: number }[] = []
   for (const arg of params.arg) {
     const { cid } = await locate(node, call, arg)
-    const root = decodeNode(cid, await node.content.fetching()(cid, signal))
+    const root = decodeNode(cid, await node.content.fetchingFor(signal)(cid, signal))
     const size = 'size' in root ? root.size : 0
     const offset = Math.min(skipped, size)
     const length = Math.min(left, size - offset)

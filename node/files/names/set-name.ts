@@ -96,6 +96,7 @@ export async function moveName(
   const { keepers, audience: given } = parseReaders(node.membership, params)
   const path = isNameOrLabel(text) ? (await resolver.resolve({ text, caller, signal })).path : text
   const [cid, by] = [pinCidOf(await node.content.resolve(path, signal)), authorOf(caller, node.membership.self.peerId)]
+  await node.content.guardOf(signal)?.requireBelow(CID.parse(cid), { isWhole: params.added !== undefined }, signal)
   await cell.read()
   const isNumbered = !isModel(cell.tree, name) && (await migration.isPossible())
   if (isNumbered) await migration.convert(name, signal)

@@ -1,10 +1,12 @@
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { mayRead } from '../../base/host/audience.ts'
+import { callerWithin } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { READERS, type QueryAnswer } from '../../base/host/query-topic.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { forReader } from './claims/readers.ts'
 import { grantsOn } from './marks/grants.ts'
 import { localStatuses } from './holders.ts'
 import { pinsOf } from './unavailable.ts'
@@ -13,8 +15,10 @@ import { pinsOf } from './unavailable.ts'
 export function answerPins(node: Pick<NodeContext, 'pins' | 'membership' | 'cellState'>): QueryAnswer {
   return async function* (params, { peer, signal }) {
     const { membership, cellState } = node
-    if (peer === undefined || isOfCell(membership, peer, READERS))
-      return yield* localStatuses(pinsOf(node), params, signal)
+    if (peer === undefined || isOfCell(membership, peer, READERS)) {
+      const limit = peer && membership.limitOf(`${peer}`)
+      return yield* localStatuses(pinsOf(node), params, signal, limit && forReader({}, callerWithin(limit, `${peer}`)))
+    }
     const cid = params['cid'] === undefined ? undefined : `${parseCid(String(params['cid'])).toV1()}`
     const grants = cid && cellState ? grantsOn(cellState.tree, pinOf(cellState.tree, cid)) : []
     const audience = grants.flatMap((grant) => grant.audience)

@@ -19,7 +19,7 @@ export const pins = defineFeature({
   commands: () => import('./commands.ts'),
   actions: ['pin.outside', 'pin.own'],
   events: ['pin'],
-  eventRights: { pin: { action: 'pin.read' } },
+  eventRights: { pin: { action: 'pin.read', oneOf: 'needs' } },
   queries: QUERIES,
   departure: {
     mayHold: { what: 'content that the cell lacks', roles: ['full', 'light', 'witness'], need: PIN_WRITERS },

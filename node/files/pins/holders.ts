@@ -166,6 +166,7 @@ export async function* localStatuses(
   pins: PinOperations,
   { cid, after, limit = DEFAULT_ROWS }: Readonly<Record<string, unknown>>,
   signal: AbortSignal,
+  filter: { closed?: readonly string[] } = {},
 ): AsyncGenerator<PinStatusDocument | MoreRow> {
   if (cid !== undefined) {
     yield await pins.status(bareCid(cid), { local: true }, signal)
@@ -174,7 +175,7 @@ export async function* localStatuses(
   if (!Number.isInteger(limit) || Number(limit) < 1 || Number(limit) > MAX_ROWS)
     throw new CodedError('E_PARAMETER', `limit: give a whole number from 1 to ${MAX_ROWS}`)
   const page = { limit: Number(limit), local: true, ...(after === undefined ? {} : { after: String(after) }) }
-  const { statuses, next } = await pins.statuses({}, page, signal)
+  const { statuses, next } = await pins.statuses(filter, page, signal)
   yield* statuses
   if (next !== null) yield { next }
 }

@@ -47,7 +47,18 @@ export {
   withClaim,
   without,
 } from './claims/claims.ts'
-export { featureClaims, requireOwnersRights, type ChangeValidator } from './claims/owners.ts'
+export { featureClaims, ownerOf, requireOwnersRights, type ChangeValidator } from './claims/owners.ts'
+export {
+  claimedIn,
+  guardsOf,
+  hasMoreRights,
+  isHiddenBy,
+  isOrdinary,
+  kindsClosedTo,
+  mayPass,
+  reservedFor,
+  rightToRead,
+} from './claims/readers.ts'
 export { expiryFlag, replicationFlags, waitFlags, type WaitFlags } from './cli/cli-flags.ts'
 export { showWaiting } from './cli/cli-waiting.ts'
 export { checkStored } from './copies/check-stored.ts'
@@ -91,7 +102,7 @@ export {
   withoutNotes,
 } from './marks/file-name.ts'
 export { allNamesOf } from './marks/name-text.ts'
-export { grantsOn, rootsChangedBy, type Grant } from './marks/grants.ts'
+export { CODECS, grantsOn, rootsChangedBy, type Grant } from './marks/grants.ts'
 export { markRights, marksAskedBy } from './marks/mark-rights.ts'
 export { markedPin, markedStatus } from './marks/marked-documents.ts'
 export { ALSO_KEPT_FOR, isEpochPin, KEPT_FOR, withoutKey } from './marks/marks.ts'

@@ -298,7 +298,7 @@ function lightClientPins(init: PinsInit): RolePins {
       [await ask('get', [cid], signal), await ask('status', [cid], signal)] as [PinDocument, PinStatusDocument],
   })
   local.listExpected(() => handovers.awaited())
-  const operations = new LightClientPins({ own, ask, now: init.clock.now, handovers })
+  const operations = new LightClientPins({ own, ask, now: init.clock.now, handovers, content: init.content })
   const placement = ({ replicationMax = 3 }: PinOptions): string[] => {
     const full = libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
     return full.slice(0, replicationMax < 0 ? full.length : replicationMax).map(String)

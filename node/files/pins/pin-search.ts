@@ -2,6 +2,7 @@
 import { isMemoryPin, pinOf, pins, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
 import { claimantOf, OWNER, VERSIONS } from './claims/claims.ts'
 import { claimsOn } from './claims/claims-on.ts'
+import { claimedIn, isHiddenBy, reservedFor } from './claims/readers.ts'
 import { namesOn } from './claims/version-claims.ts'
 import { isEpochPin, KEPT_FOR } from './marks/marks.ts'
 import { matcherOf } from './own-pin.ts'
@@ -62,6 +63,7 @@ function matcher({ cell, mesh }: AgreedInit, { name, ...filter }: PinFilter): (p
     (isLabelled(pin) || (filter.withNames === true && firstNamed(cell.tree, pin.cid, name!) !== undefined)) &&
     (withMemory || !isMemoryPin(pin)) &&
     (filter.features !== false || !isOfFeatures(cell.tree, pin)) &&
+    (filter.closed === undefined || !isHiddenBy(filter.closed, reservedFor(claimedIn(cell.tree, pin)))) &&
     (holder === undefined || pin.allocations.includes(holder))
 }
 

@@ -1,3 +1,4 @@
+import { CID } from 'multiformats/cid'
 import { isMemoryPin, pinOf, storedClaims, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
@@ -7,7 +8,8 @@ import { addClaim, endClaims, moveClaim, notPinned } from './claims/agreed-claim
 import { editClaims, type Proposer } from './claims/claim-writer.ts'
 import { asStored, claimAs, copyLightClaim, endLightClaim, type LightCaller } from './claims/light-claims.ts'
 import { PinBatches } from './claims/pin-batches.ts'
-import { requireOwnersRights } from './claims/owners.ts'
+import { requireOwnersRights, type ChangeValidator } from './claims/owners.ts'
+import { claimedIn, isHiddenBy, kindsClosedTo, reservedFor } from './claims/readers.ts'
 import type { Removals } from './claims/removals.ts'
 import { importIntoCell } from './import/agreed-import.ts'
 import { ClaimEdit } from './claims/claim-edit.ts'
@@ -62,6 +64,7 @@ export class AgreedPins {
     const { cell, mesh } = this.#init
     if (given.local === true) throw notLocal()
     const cid = await this.cidOf(path, signal)
+    await this.#requireReadable(cid, signal, given.added !== undefined)
     const period = beginPeriod(this.#clock)
     const requestOf = (options: PinOptions) => pinRequestOf(options, period.start, (member) => mesh.peerIdOf(member))
     const { added, fileNames, follows, publishes = false, marksPublic, keepRecursive = false } = given
@@ -133,6 +136,7 @@ export class AgreedPins {
 
   async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
     const [before, after] = [await this.cidOf(from, signal), await this.cidOf(to, signal)]
+    await this.#requireReadable(after, signal)
     const [proposer, light] = [this.#proposer(signal), lightClaimantOf(signal)]
     await (light === undefined
       ? moveClaim(proposer, before, after, options)
@@ -167,13 +171,16 @@ export class AgreedPins {
     return findPins(this.#init, filter, page)
   }
 
-  async *export(): AsyncGenerator<PinExportRow> {
+  async *export(signal: AbortSignal): AsyncGenerator<PinExportRow> {
+    const closed = kindsClosedTo(callerOf(signal))
     await this.#init.cell.read()
     const { pinsetIndex, cell } = this.#init
     const { tree } = cell
     for await (const { cid } of pinsetIndex.find({ by: 'created' })) {
       const pin = pinOf(tree, cid)
-      if (pin !== undefined && !isMemoryPin(pin)) yield exportRowOf(pin, claimsOn(tree, pin))
+      if (pin === undefined || isMemoryPin(pin)) continue
+      if (closed.length === 0 || !isHiddenBy(closed, reservedFor(claimedIn(tree, pin))))
+        yield exportRowOf(pin, claimsOn(tree, pin))
     }
   }
 
@@ -185,13 +192,23 @@ export class AgreedPins {
     const { mesh } = this.#init
     const { allocations } = rewrite
     const changes = { ...rewrite, ...(allocations && { allocations: allocations.map((peer) => mesh.peerIdOf(peer)) }) }
-    const importer = { ...this.#proposer(signal), now: this.#clock.earliest }
+    const proposer = this.#proposer(signal)
+    const vet: ChangeValidator = async (changed) => {
+      for (const [cid] of changed) await this.#requireReadable(cid, signal)
+      await proposer.vet!(changed)
+    }
+    const importer = { ...proposer, vet, now: this.#clock.earliest }
     yield* importIntoCell(importer, lines, changes, signal)
   }
 
   /** @throws {CodedError} E_CID_INVALID, and what fetching the way to it throws */
   async cidOf(path: string, signal: AbortSignal): Promise<string> {
     return pinCidOf(await this.#init.content.resolve(path, signal))
+  }
+
+  /** A pin would make the data of a feature ordinary content, which its caller could then read. */
+  async #requireReadable(cid: string, signal: AbortSignal, isWhole = false): Promise<void> {
+    await this.#init.content.guardOf?.(signal)?.requireBelow(CID.parse(cid), { isWhole }, signal)
   }
 
   /** Every route, API and member changes the pinset through this, so that each is held to the rights of its caller. */

@@ -1,14 +1,14 @@
 import type { PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import type { CellState } from '../../mesh/cell/index.ts'
-import type { GetBlock, FetchProblem } from '../content/index.ts'
+import type { Content, GetBlock, FetchProblem } from '../content/index.ts'
 import type { HeldCounts } from './copies/count.ts'
 
 /** What pins need of the cell. */
 export type PinCell = CellState
 
 /** What pins need of the content service. */
-export interface PinContent {
+export interface PinContent extends Partial<Pick<Content, 'guardOf'>> {
   /** CID of `CID[/path]`; what is on the way is fetched. */
   resolve(path: string, signal: AbortSignal): Promise<CID>
   /**

@@ -4,6 +4,8 @@ import { machineTime } from '../../base/host/wall-clock.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import { askCell, type AskRules, isOfCell, type PeerNode } from '../../mesh/membership/index.ts'
 import { claimantFor, withClaim, withoutClaims, type ClaimedPin } from './claims/claims.ts'
+import type { Content } from '../content/index.ts'
+import { forReader } from './claims/readers.ts'
 import { requireOwnersRights } from './claims/owners.ts'
 import { claimedPinOf, pinRequestOf } from './documents.ts'
 import type { Handovers } from './handovers.ts'
@@ -51,6 +53,8 @@ export interface LightClientInit {
   ask: (op: PinOp, args: readonly unknown[], signal: AbortSignal) => Promise<unknown>
   /** Keeps this node's blocks of each pin that it asks for. */
   handovers?: Pick<Handovers, 'request'>
+  /** Holds a token that calls here to its own rights, because the full node knows only this node. */
+  content?: Pick<Content, 'guardOf' | 'resolve'>
   /** Unix milliseconds. */
   now?: () => number
 }
@@ -98,8 +102,14 @@ export class LightClientPins implements PinOperations {
     requireOwnersRights(caller, [[found.cid, pin, change(pin, found.cid)]])
   }
 
-  #askToPin(path: string, op: 'add' | 'update', args: readonly unknown[], signal: AbortSignal): Promise<PinDocument> {
-    const { ask, handovers } = this.#init
+  async #askToPin(
+    path: string,
+    op: 'add' | 'update',
+    args: readonly unknown[],
+    signal: AbortSignal,
+  ): Promise<PinDocument> {
+    const { ask, handovers, content } = this.#init
+    await content?.guardOf(signal)?.requireBelow(await content.resolve(path, signal), {}, signal)
     const send = () => ask(op, args, signal) as Promise<PinDocument>
     return handovers?.request(path, signal, send) ?? send()
   }
@@ -135,7 +145,7 @@ export class LightClientPins implements PinOperations {
   }
 
   async list({ local, ...filter }: PinFilter, page: PinPage, signal: AbortSignal): Promise<PinListDocument> {
-    if (local === true) return this.#init.own.list(filter, page, signal)
+    if (local === true) return this.#init.own.list(forReader(filter, callerOf(signal)), page, signal)
     return (await this.#askForPage('list', filter, page, signal)) as PinListDocument
   }
 
@@ -159,13 +169,16 @@ export class LightClientPins implements PinOperations {
     { local, waitMs: _waitMs, ...page }: PinPage & { local: boolean; waitMs?: number },
     signal: AbortSignal,
   ): Promise<PinStatusListDocument> {
-    if (local || isOwn === true) return this.#init.own.statuses(filter, { ...page, local: true }, signal)
+    if (local || isOwn === true)
+      return this.#init.own.statuses(forReader(filter, callerOf(signal)), { ...page, local: true }, signal)
     return (await this.#askForPage('statuses', filter, page, signal)) as PinStatusListDocument
   }
 
   #askForPage(op: 'list' | 'statuses', filter: PinFilter, page: PinPage, signal: AbortSignal): Promise<unknown> {
     const ask = (given: object) => this.#init.ask(op, [given, short(page)], signal)
-    return untilUpdated(ask(filter), () => ask({ ...filter, features: undefined, withNames: undefined }))
+    return untilUpdated(ask(forReader(filter, callerOf(signal))), () =>
+      ask({ ...filter, features: undefined, withNames: undefined }),
+    )
   }
 
   async recover(path: string | undefined, { local }: { local: boolean }, signal: AbortSignal) {

@@ -68,6 +68,8 @@ export type PinFilter = z.output<typeof filterSchema> & {
   /** `name` also finds the versions of names. The clients of IPFS know only labels. */
   withNames?: true
   features?: boolean
+  /** Leaves out the pins that only features of these kinds claim, because the caller may not read them. */
+  closed?: readonly string[]
 }
 
 export const listPins = defineRoute({

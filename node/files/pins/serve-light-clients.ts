@@ -30,7 +30,16 @@ const MAX_ROWS = 100
  * A light node may give a name in place of a CID, and glyphs are the only feature whose claims it ends by this protocol.
  * It cannot publish, and an infected device must not be able to destroy kept readings or the history of its folder.
  */
-const MEMBER_RIGHTS = ['name.read', 'pin.read', 'glyph.write', 'share.write']
+const MEMBER_RIGHTS = [
+  'name.read',
+  'pin.read',
+  'glyph.write',
+  'share.write',
+  'readings.read',
+  'job.read',
+  'model.read',
+  'practice.read',
+]
 const MEMBER: Caller = { name: 'a light node', right: 'admin', may: (action) => MEMBER_RIGHTS.includes(action) }
 
 const options = z
@@ -40,6 +49,7 @@ const page = pinPage.extend({ limit: z.number().int().min(1).max(MAX_ROWS) })
 const filter = z.strictObject({
   ...pinFilter,
   features: z.boolean().exactOptional(),
+  closed: z.array(z.string().max(32)).max(16).exactOptional(),
   withNames: z.literal(true).exactOptional(),
 })
 const seen = filter.extend({ statuses: z.array(pinStatus).max(pinStatus.options.length).exactOptional() })

@@ -10,10 +10,12 @@
  */
 import { CID } from 'multiformats/cid'
 import { isDraining, pinCount, pinOf, pinsHeldBy, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/index.ts'
 import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../../base/host/scheduler.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
+import { callerOf } from '../../base/http/call-signals.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinImportLine, PinOperations, PinReads } from './types.ts'
 import type {
@@ -28,6 +30,7 @@ import type {
 import type { Service } from '../../base/host/service.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { expireClaims } from './claims/agreed-claims.ts'
+import { actionsFor, claimedIn, forReader } from './claims/readers.ts'
 import type { Removals } from './claims/removals.ts'
 import { findHealing, takeCensus, type Census } from './copies/census.ts'
 import type { CopyGuard } from './copies/guard.ts'
@@ -55,6 +58,7 @@ const REPAIR_MS = 2_000
 const RELEASE_MS = 2_000
 /** Commands that expire pins, one after the other. */
 const MAX_EXPIRY_ROUNDS = 100
+const MAX_REMOVED = 4096
 const PIN = 'pin/'
 
 export interface NodePinsInit {
@@ -91,6 +95,8 @@ export interface PinEvent {
   cid?: string
   name?: string
   reason?: string
+  /** For the pin of a feature, the actions of which a token needs one to see the event. */
+  needs?: string[]
 }
 
 /** The pins of a full node: its cell agrees on them, and this node holds those that are allocated to it. */
@@ -113,6 +119,9 @@ export class NodePins implements PinOperations, Service {
   #unsubscribe = (): void => {}
   #comparing: Promise<void> = Promise.resolve()
   #hasRead = false
+  /** The state before the newest change, and what it said of the pins of features that have been removed since. */
+  #treeBefore: PinCell['tree'] | undefined
+  readonly #lastNeeds = new BoundedMap<string, string[]>(MAX_REMOVED)
   /** The pins in the backlog that the tracker does not know, as last counted. */
   #waiting = { queued: 0, failed: 0 }
 
@@ -169,8 +178,12 @@ export class NodePins implements PinOperations, Service {
     const { cell, local, pinsetIndex } = this.#init
     this.#unsubscribe = cell.subscribe(
       (keys) => this.#changed(keys),
-      () => this.#init.onEvent?.({ change: 'replaced' }),
+      () => {
+        this.#treeBefore = cell.tree
+        this.#init.onEvent?.({ change: 'replaced' })
+      },
     )
+    this.#treeBefore = cell.tree
     local.onLost((root) => this.#reconciler.changed(root.toString()))
     local.listExpected(() => this.#reconciler.waiting())
     pinsetIndex.onRebuild(() => this.#resume())
@@ -284,24 +297,24 @@ export class NodePins implements PinOperations, Service {
     return this.#agreed.update(from, to, options, signal)
   }
 
-  list(filter: PinFilter, page: PinPage) {
-    return this.#agreed.list(this.#filterOf(filter), page)
+  list(filter: PinFilter, page: PinPage, signal: AbortSignal) {
+    return this.#agreed.list(this.#filterOf(filter, signal), page)
   }
 
-  #filterOf({ local, ...filter }: PinFilter): PinFilter {
-    return local === true ? { ...filter, allocatedTo: this.#init.mesh.self } : filter
+  #filterOf({ local, ...filter }: PinFilter, signal: AbortSignal): PinFilter {
+    return forReader(local === true ? { ...filter, allocatedTo: this.#init.mesh.self } : filter, callerOf(signal))
   }
 
   stale(): PinReads {
     const applied = this.#applied
     const pages = new StatusPages({ mesh: this.#init.mesh, agreed: applied, applied, observer: this.#observer })
     return {
-      list: (filter, page) => applied.list(this.#filterOf(filter), page),
+      list: (filter, page, signal) => applied.list(this.#filterOf(filter, signal), page),
       get: (path, signal) => applied.get(path, signal),
       status: (path, options, signal) => pages.status(path, options, signal),
       statuses: (filter, page, signal) => pages.statuses(filter, page, signal),
       plan: (limit) => this.#plan(limit),
-      export: () => applied.export(),
+      export: (signal) => applied.export(signal),
     }
   }
 
@@ -367,8 +380,8 @@ export class NodePins implements PinOperations, Service {
     return { ...plan, names: namesOf(new Set(peers), (peerId) => this.#init.mesh.nameOf(peerId)) }
   }
 
-  export() {
-    return this.#agreed.export()
+  export(signal: AbortSignal) {
+    return this.#agreed.export(signal)
   }
 
   import(lines: AsyncIterable<PinImportLine>, rewrite: PinRewrite, signal: AbortSignal) {
@@ -391,17 +404,25 @@ export class NodePins implements PinOperations, Service {
       this.#tellAgreed(cid, pinOf(tree, cid))
       this.#reconciler.changed(cid)
     }
+    this.#treeBefore = tree
   }
 
   #tellAgreed(cid: string, pin: AgreedPin | undefined): void {
-    if (pin === undefined) this.#init.onEvent?.({ change: 'removed', cid })
-    else this.#init.onEvent?.({ change: 'agreed', cid, name: pin.name })
+    this.#tell(pin === undefined ? { change: 'removed', cid } : { change: 'agreed', cid, name: pin.name })
+  }
+
+  #tell(event: PinEvent & { cid: string }): void {
+    const { cid } = event
+    const tree = [this.#init.cell.tree, this.#treeBefore].find((one) => one && pinOf(one, cid))
+    const needs = tree ? actionsFor(claimedIn(tree, pinOf(tree, cid)!)) : (this.#lastNeeds.get(cid) ?? [])
+    if (event.change === 'removed' && needs.length > 0) this.#lastNeeds.set(cid, needs)
+    this.#init.onEvent?.(needs.length > 0 ? { ...event, needs } : event)
   }
 
   #trackerChanged(cid: string): void {
     const tracked = this.#tracker.statusOf(cid)
     if (tracked?.status === 'pin_error') {
-      this.#init.onEvent?.({ change: 'failed', cid, reason: tracked.reason?.message ?? '' })
+      this.#tell({ change: 'failed', cid, reason: tracked.reason?.message ?? '' })
       this.#reconciler.failed(cid)
       if (isRefusal(tracked.reason)) this.#space.noteRefusal()
     }
@@ -411,7 +432,7 @@ export class NodePins implements PinOperations, Service {
     // A stopping node no longer follows the changes, so the pin may need work again.
     if (!this.#stopped.signal.aborted) this.#reconciler.finished(cid)
     const isOurs = pinOf(this.#init.cell.tree, cid)?.allocations.includes(this.#init.mesh.self) === true
-    this.#init.onEvent?.({ change: isOurs ? 'pinned' : 'unpinned', cid })
+    this.#tell({ change: isOurs ? 'pinned' : 'unpinned', cid })
   }
 
   /** Runs in the background, because it may have to compare all pins. */

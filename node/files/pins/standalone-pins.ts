@@ -38,6 +38,7 @@ import {
 } from './claims/claims.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import { requireOwnersRights } from './claims/owners.ts'
+import { isHiddenBy, reservedFor } from './claims/readers.ts'
 import { claimDocumentOf, pinRequestOf, timeOf, pinCidOf } from './documents.ts'
 import { ImportTotals, refusedRow, withImportedLine, type ImportNote } from './import/imported-pin.ts'
 import { summaryOf, trackedHealth, type PinHealth } from './health.ts'
@@ -327,7 +328,9 @@ export class OwnPins implements PinOperations, Service {
   }
 
   async #page(filter: PinFilter, { limit, after }: PinPage) {
-    const matches = matcherOf(filter)
+    const [isAsked, { closed = [] }] = [matcherOf(filter), filter]
+    const matches = (pin: OwnPin): boolean =>
+      isAsked(pin) && !isHiddenBy(closed, reservedFor({ metadata: pin.metadata, claims: [{ by: OWNER }] }))
     const found: [string, OwnPin][] = []
     for await (const [cid, pin] of this.#all(after)) {
       if (!matches(pin)) continue

@@ -2,6 +2,8 @@ import { CID } from 'multiformats/cid'
 import { seats, sleeps, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
+import { callerOf } from '../../base/http/call-signals.ts'
+import { forReader } from './claims/readers.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinStatus, PinStatusDocument, PinStatusListDocument, PinCopy } from './schemas.ts'
 import type { AgreedPins } from './pinset.ts'
@@ -59,7 +61,7 @@ export class StatusPages {
     const limit = statuses === undefined ? page.limit : Math.max(page.limit, FILTER_STEP)
     for (let { after } = page; ;) {
       const step = { ...page, limit, ...(after !== undefined && { after }) }
-      const { found, cursors, next } = await (local ? applied : agreed).page(filter, step)
+      const { found, cursors, next } = await (local ? applied : agreed).page(forReader(filter, callerOf(signal)), step)
       const documents = await observer.statuses(found, { local, waitMs, isContinued: after !== undefined }, signal)
       for (const [at, document] of documents.entries()) {
         if (!isOneOf(document, statuses)) continue

@@ -119,6 +119,11 @@ export class BlockIndex {
     return this.#has(keyFrom('b', rawOf(cid), scope))
   }
 
+  /** Whether an indexed block links to this one. It reads one row. */
+  isLinked(cid: CID): boolean {
+    return this.#has(keyFrom('f', rawOf(cid)))
+  }
+
   /** Yields each scope of a block once, by a search through the blocks above it. */
   async *scopesOf(cid: CID): AsyncGenerator<string> {
     const [scopes, seen] = [new Set<string>(), new Set<string>()]

@@ -6,12 +6,15 @@ import { memberId } from '../../../protocols/shared/peer-id.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
+import { servePeer } from '../../base/http/peer-route.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { serve } from '../../base/http/serve.ts'
 import { callCell } from '../../mesh/calls/index.ts'
 import { fullNodesOf } from '../../mesh/membership/index.ts'
 import { isInline, type GetBlock } from '../content/index.ts'
 import { Access } from './access.ts'
+import { FeatureData } from './feature-data.ts'
+import { listGuards } from './peer-routes.ts'
 import { sharePin } from './routes.ts'
 import { setPinShare } from './share-pin.ts'
 import type { SharedContent } from './types.ts'
@@ -21,25 +24,31 @@ const SUPPLY_MS = 30_000
 const MAX_SUPPLIERS = 8
 
 export function create(node: NodeContext): RunningFeature<SharedContent> {
-  const access = new Access(node)
+  const [access, featureData] = [new Access(node), new FeatureData(node)]
   const share: SharedContent['share'] = async (params, signal) =>
     node.cellState === undefined
       ? (await callCell(node, sharePin, params, { signal })).audience
       : setPinShare(node, params, signal)
   return {
-    start: () => access.start(),
-    stop: () => access.stop(),
-    onRewind: async () => access.rescan(),
+    start: () => access.scopes.start(),
+    stop: async () => void (await Promise.all([access.scopes.stop(), featureData.stop()])),
+    async onRewind() {
+      access.scopes.rescan()
+      await featureData.rescan()
+    },
     provides: {
       share,
       mayServe: (peerId, cid) => access.mayServe(peerId, cid),
       isOpenTo: (cell, cid) => access.isOpenTo(cell, cid),
-      catchUp: () => access.catchUp(),
+      featureData,
+      // The node is stopping, or the next request tries again.
+      catchUp: () => access.scopes.catchUp().catch(() => undefined),
       give: (cell, cid) => access.give(cell, cid),
       lend: (reader, scopes, until) => access.lend(reader, scopes, until),
       suppliedBy: (peerId, cell) => suppliedBy(node, access, peerId, cell),
     },
     handlers: [
+      servePeer(listGuards, async ({ params, caller }) => featureData.answer(params.blocks, caller)),
       serve(sharePin, async ({ params, caller, signal }) => {
         if (params.confirm && !mayConfirm(caller))
           throw new CodedError('E_FORBIDDEN', 'only the owner may confirm that content is shared')

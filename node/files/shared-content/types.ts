@@ -1,8 +1,10 @@
 import type { CID } from 'multiformats/cid'
 import type { GetBlock } from '../content/index.ts'
 import type { PinSharing } from '../pins/index.ts'
+import type { FeatureData } from './feature-data.ts'
 
 export interface SharedContent extends PinSharing {
+  featureData: FeatureData
   /** Whether a member that may not read all blocks of the cell may fetch this one. The block need not be stored. */
   mayServe(peerId: string, cid: CID): Promise<boolean>
   /** Lets a cell fetch a block that it has sent, or that was made for it, for as long as it is stored. */

@@ -23,7 +23,7 @@ export function isFellow(self: Pick<Member, 'cell'>, member: Pick<Member, 'cell'
 export const usesCell = (node: { membership: Membership }, peer: PeerId): boolean =>
   isOfCell(node.membership, peer, ['full', 'light'])
 
-/** Whether a peer may read every block of this node's cell. All others get only what is shared with them. */
+/** Whether a peer may read the ordinary content of this node's cell, which leaves out the data of features. All others get only what is shared with them. */
 export function readsAllContent(membership: Pick<Membership, 'self' | 'member' | 'limitOf'>, peerId: string): boolean {
   return (
     mayRead(membership.self, membership.member(peerId), PRIVATE) && holds(membership.limitOf(peerId), ['content.read'])

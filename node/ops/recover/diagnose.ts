@@ -137,11 +137,18 @@ function withLeftovers(plan: Plan, { exports, hasFormerKey }: RunningFacts, requ
   return { ...plan, problems, advice, outlook: plan.outlook === 'fine' && isOpen ? 'stuck' : plan.outlook }
 }
 
+function seekingMembers(plan: Plan): Plan {
+  return {
+    ...plan,
+    steps: plan.steps.map((step) => (step.kind === 'new-key' ? { ...step, seeksMembers: true } : step)),
+  }
+}
+
 function diagnoseFault(facts: StoppedFacts, request: Request): Plan {
   const { fault } = facts
   const problem = sentence(fault.message)
   if (facts.missing !== undefined) return newStoresPlan(facts, request)
-  if (request.wish === 'newKey' && CELL_FAULT.test(fault.code)) return newKeyPlan(facts.cell)
+  if (request.wish === 'newKey' && CELL_FAULT.test(fault.code)) return seekingMembers(newKeyPlan(facts.cell))
   if (request.wish !== undefined)
     throw refusal(`this node does not start: ${fault.message}`, suggest`run ${RECOVER} without flags first`)
   if (CELL_FAULT.test(fault.code)) return diagnoseCellFault(facts, request)

@@ -14,6 +14,7 @@ import { formatNodeKey } from '../../base/storage/key-file.ts'
 import { exchangeOwner } from '../../files/folders/index.ts'
 import {
   certifiedName,
+  createLookout,
   openSurvived,
   originOf,
   readSuperseded,
@@ -33,7 +34,7 @@ import { refusal } from './plan.ts'
  *
  * @returns where the replaced files are kept
  */
-export function takeNewKey(io: Io, isStolen: boolean): Promise<string[]> {
+export function takeNewKey(io: Io, isStolen: boolean, seeksMembers = false): Promise<string[]> {
   return withStoppedCell(io, async (stopped) => {
     const paths = await pathsOf(io)
     if ((await sealOf(paths.key)) !== undefined)
@@ -61,7 +62,7 @@ export function takeNewKey(io: Io, isStolen: boolean): Promise<string[]> {
         directory: stagedOf(cell),
         owner,
         origin: originOf(stopped),
-        lookout: 'diagnosed',
+        lookout: seeksMembers ? await createLookout(io, stopped, survived) : 'diagnosed',
         tree,
         committed: survived.committed.tree,
         cause: 'recover',

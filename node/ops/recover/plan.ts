@@ -96,7 +96,9 @@ type Action =
   | { kind: 'restore'; file: string }
   | { kind: 'set-aside'; store: Store }
   | { kind: 'new-stores'; names: string[] }
-  | { kind: 'retire' | 'new-key' | 'withdraw' }
+  | { kind: 'retire' | 'withdraw' }
+  /** A node that does not start has asked no member, so the step seeks them itself. */
+  | { kind: 'new-key'; seeksMembers?: true }
   | { kind: 'keep' | 'import' | 'discard' | 'forget' | 'folders' }
   | { kind: 'trust'; peerId: string; cell: string; addresses: string[]; checkpoint?: string }
   | { kind: 'trust-time' | 'reset-time' }

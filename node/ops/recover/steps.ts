@@ -64,7 +64,7 @@ export async function carryOut(work: Work, step: Step, isLast: boolean): Promise
     case 'rejoin':
       return rejoin(work, step, isLast)
     case 'new-key':
-      return keptIn(await (await import('./new-key.ts')).takeNewKey(io, request.isSelfStolen))
+      return keptIn(await (await import('./new-key.ts')).takeNewKey(io, request.isSelfStolen, step.seeksMembers))
     case 'keep':
     case 'import':
     case 'discard':

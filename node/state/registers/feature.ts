@@ -7,6 +7,9 @@ export const cellRegistersTopic = (meshId: string, cell: string): string => `/ka
 /** The store has this key once the node holds a space. */
 export const USED_KEY = 'used'
 
+/** For each node, the departures during which it acknowledges no write, because nobody would hand that in. */
+export const departuresOf = new WeakMap<object, number>()
+
 const RULE = { hear: ['reg.read', 'reg.write'], publish: ['reg.write'] }
 
 export interface Registers {
@@ -33,7 +36,11 @@ export const registers: Feature<Registers> = defineFeature<Registers>({
     (await node.store('registers').has(USED_KEY)) ? (await node.load(registers)).listShared() : [],
   departure: {
     mayHold: { what: 'writes to registers that no other node has', need: ['reg.write'] },
-    async handIn(node, { signal }) {
+    async handIn(node, { signal, ifStays }) {
+      const count = (more: number): void =>
+        void departuresOf.set(node.membership, (departuresOf.get(node.membership) ?? 0) + more)
+      ifStays?.defer(() => count(-1))
+      if (ifStays !== undefined) count(1)
       const isUsed = await node.store('registers').has(USED_KEY)
       if (!isUsed || (await (await node.load(registers)).handIn(signal)) === 0) return []
       const message = `${node.membership.self.name} has writes to registers that no full node of its cell has confirmed`

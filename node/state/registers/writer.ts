@@ -4,6 +4,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { hasLeftMesh } from '../../mesh/membership/index.ts'
 import { adviceOnOrphan } from './checks.ts'
 import { signEntry, toHex, type Entry } from './entry.ts'
+import { departuresOf } from './feature.ts'
 import { HELD_LIMITS, OWN_LIMITS } from './limits.ts'
 import { bodyFor, type Plan } from './plans.ts'
 import type { Space, Spaces } from './spaces.ts'
@@ -62,6 +63,10 @@ export class Writer {
     await check(plans)
     const entries = await Promise.all(bodies.map((body) => signEntry(privateKey, body)))
     for (const [at, entry] of entries.entries()) await this.#requireRoom(space, entry, plans[at]!)
+    if (departuresOf.get(this.#node.membership))
+      throw new CodedError('E_STOPPING', 'this node is leaving its cell, so nothing was written', {
+        hint: 'write on another node',
+      })
     for (const entry of await this.#spaces.merge(space, entries)) this.#send(entry)
   }
 

@@ -13,7 +13,7 @@ import { eventually } from '../../helpers/processes.ts'
 import { until } from '../../helpers/until.ts'
 
 describe('the libp2p of applications', () => {
-  let mesh, ada, ben, till
+  let mesh, ada, ben, till, friend
   const pubsub = (helia) => helia.libp2p.services.pubsub
   const knows = (helia, topic, other) =>
     pubsub(helia)
@@ -74,7 +74,7 @@ describe('the libp2p of applications', () => {
     const { cell } = JSON.parse(await mesh.kairos('ada', 'id', '--json'))
     const ticket = await mesh.kairos('full', 'invite', '-q', '--cell', 'friend', '--rights', 'issue', 'found')
     await mesh.kairos('friend', 'join', ticket, '--name', 'friend', '--profile', 'test')
-    const friend = await mesh.start('friend', { share: cell })
+    friend = await mesh.start('friend', { share: cell })
     const open = await mesh.join('open', { share: ['mesh'] })
     expect(await catchCode(() => mesh.nodes.open.node.helia())).to.equal('E_INVALID_INPUT')
     await friend.libp2p.dial(ada.libp2p.getMultiaddrs())
@@ -87,6 +87,23 @@ describe('the libp2p of applications', () => {
     expect(await call(friend, ada, '/shop/1').catch(() => '')).to.equal('')
     await open.libp2p.handle('/shop/1', greet)
     expect(await call(friend, open, '/shop/1')).to.equal('hello')
+  })
+
+  it('sends no topic to a member with the default rights, or to another operator, also if they skip their own checks', async () => {
+    const outsiders = [await mesh.join('tablet', { allow: ['default'] }), friend]
+    const seen = outsiders.map((outsider) => {
+      const [heard, unchecked] = [[], Object.getPrototypeOf(pubsub(outsider))]
+      pubsub(outsider).addEventListener('message', ({ detail }) => heard.push(`${Buffer.from(detail.data)}`))
+      if (unchecked.isStarted.call(pubsub(outsider))) unchecked.subscribe.call(pubsub(outsider), 'diary')
+      return heard
+    })
+    for (const outsider of outsiders) await outsider.libp2p.dial(ada.libp2p.getMultiaddrs())
+    await expectDelivery(ada, ben, 'diary', Buffer.from('a planted marker'))
+    await expectDelivery(ben, ada, 'diary', Buffer.from('a planted marker'))
+    expect([seen, outsiders.map((one) => knows(ada, 'diary', one))]).to.eql([
+      [[], []],
+      [false, false],
+    ])
   })
 
   it('shares the pins of a light node, but none that links to a private pin', async () => {

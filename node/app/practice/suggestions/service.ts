@@ -36,7 +36,7 @@ export function create({ api }: NodeContext): RunningFeature {
   }
 }
 
-/** A token that may not read pins gets suggestions without the sessions. */
+/** A token that may not read pins and practice gets suggestions without the sessions. */
 async function keptSessions(api: NodeContext['api'], options: CallOptions): Promise<Session[]> {
   try {
     const params = { metadata: { type: 'practice' }, local: true, stale: true, limit: MAX_SESSIONS }

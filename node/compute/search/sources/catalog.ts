@@ -6,7 +6,14 @@ import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { OWNER } from '../../../base/http/caller.ts'
 import { listNames } from '../../../files/names/index.ts'
-import { agreedNames, allNamesOf, readsOf, type PinDocument } from '../../../files/pins/index.ts'
+import {
+  agreedNames,
+  allNamesOf,
+  claimedPinOf,
+  readsOf,
+  reservedFor,
+  type PinDocument,
+} from '../../../files/pins/index.ts'
 
 const PAGE = 500
 const PAGE_TIMEOUT_MS = 10_000
@@ -22,6 +29,8 @@ export interface Pinned {
   time: number
   /** `opaque` content is found only by the name of its pin. */
   sort: 'content' | 'glyph' | 'model' | 'opaque'
+  /** The features that alone keep the pin. A searcher needs the right of one of them. */
+  reserved: string[]
 }
 
 interface Named {
@@ -36,7 +45,7 @@ function pinnedOf(pin: PinDocument): Pinned | undefined {
   if (isMemoryPin({ name, metadata })) return undefined
   const { type } = metadata
   const sort = type === 'glyph' || type === 'model' ? type : mode === 'direct' ? 'opaque' : 'content'
-  return { name: allNamesOf(pin).join(', '), time: Date.parse(created), sort }
+  return { name: allNamesOf(pin).join(', '), time: Date.parse(created), sort, reserved: reservedFor(claimedPinOf(pin)) }
 }
 
 /** The current pins and names of the cell. A search shows only what is listed here, whatever the index still holds. */

@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, type Resource } from '../../../base/http/rights.ts'
+import { isHiddenBy, kindsClosedTo } from '../../../files/pins/index.ts'
 import type { Shelf } from '../store/shelf.ts'
 import type { Catalog, Pinned } from './catalog.ts'
 import { FETCH_SILENCE_MS, PinReader } from './pin-reader.ts'
@@ -196,7 +197,7 @@ export class PinSource implements Source {
       return this.#catalog.names.has(name) && may(caller, 'name.read', name) ? [{ address: group, place: NAMES }] : []
     }
     const pin = this.#catalog.pins.get(group)
-    if (pin === undefined) return []
+    if (pin === undefined || isHiddenBy(kindsClosedTo(caller), pin.reserved)) return []
     if (pin.sort === 'glyph') return may(caller, 'glyph.read', ALL_RESOURCES) ? [{ address: group, place: GLYPHS }] : []
     const hidesLabel = !may(caller, 'pin.read', ALL_RESOURCES)
     const doorAt = (address: string, name: string, needs: [action: string, top: string][]): AccessPath => {

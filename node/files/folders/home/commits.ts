@@ -132,7 +132,7 @@ async function commit(
     const fetch = getterOf(node, id, signal, peerId)
     // A limited member or another cell could otherwise read any block by linking to it.
     const mayLink = async (cid: CID): Promise<boolean> =>
-      readsAllContent(node.membership, peerId) ||
+      (readsAllContent(node.membership, peerId) && (await node.content.mayServe(peerId, cid))) ||
       (await isShared(peerId, cid)) ||
       hasSent(node, received, peerId, cid, signal)
     const admit = async (cid: CID): Promise<void> => {

@@ -134,7 +134,8 @@ export class Links {
   async #verify({ id, root }: LinkRequest, by: string, get: Get, signal: AbortSignal): Promise<string> {
     const { content, membership } = this.#node
     const getOwn: Get = async (cid) => {
-      if (readsAllContent(membership, by) || (await content.isHeldBy(by, cid, signal))) return get(cid)
+      const mayRead = readsAllContent(membership, by) && (await content.mayServe(by, cid))
+      if (mayRead || (await content.isHeldBy(by, cid, signal))) return get(cid)
       throw notOfFolder()
     }
     const { manifest, pieces } = linkRootCodec.decode(await getOwn(CID.parse(root)))

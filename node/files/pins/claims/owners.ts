@@ -73,6 +73,7 @@ const OWNERS: Readonly<Record<string, (id: string) => Owner>> = {
     cost: 'these epochs can no longer be read by their CID',
   }),
   memory: () => ({ what: 'memory of the cell’s nodes', instead: '`kairos memory keep` says how long it stays' }),
+  practice: () => ({ what: 'a kept session of practice', instead: 'the Practice room forgets it' }),
   glyph: () => ({ what: 'a glyph', action: 'glyph.write', instead: '`kairos glyph update` replaces it' }),
 }
 

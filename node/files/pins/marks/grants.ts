@@ -20,7 +20,7 @@ import { isEpochPin } from './marks.ts'
 import { publicRootOf } from './public-marks.ts'
 
 /** The codecs raw, dag-pb and dag-cbor. */
-const CODECS = [0x55, 0x70, 0x71]
+export const CODECS = [0x55, 0x70, 0x71]
 const CID_IN_KEY = /\/(ba[a-z2-7]{20,})(?:\/|$)/
 const NAME_IN_KEY = /^feature\/(?:names\/|shares\/name\/|pin-public\/@)(.+)$/
 

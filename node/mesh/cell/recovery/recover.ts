@@ -81,7 +81,7 @@ async function recoverFrom(io: Io, stopped: StoppedCell, survived: SurvivingStat
   if (io.flags.json === undefined) advise(io, nextStepsText(plan, stopped.self.peerId))
 }
 
-async function createLookout(io: Io, stopped: StoppedCell, { state }: SurvivingState): Promise<Lookout> {
+export async function createLookout(io: Io, stopped: StoppedCell, { state }: SurvivingState): Promise<Lookout> {
   const lookout = new Lookout(stopped.genesis, io.signal, [stopped.self.peerId])
   lookout.addMembers(state.tree)
   lookout.addAddresses(stopped.bootstrap)

@@ -60,8 +60,8 @@ export class CellServer {
 
   async block({ cid }: RequestOf<'block'>, asker: Member, signal: AbortSignal): Promise<Answers['block']> {
     const { content, membership } = this.#ports.node
-    const readsAll = mayRead(membership.self, asker, PRIVATE) && holds(asker.allow, ['content.read'])
-    if (!readsAll && !this.#isReadable(cid, asker)) {
+    const readsContent = mayRead(membership.self, asker, PRIVATE) && holds(asker.allow, ['content.read'])
+    if (!this.#isReadable(cid, asker) && !(readsContent && (await content.mayServe(asker.peerId, CID.parse(cid))))) {
       await this.#cell.read()
       // It is not forbidden for good: a block that a newer root has replaced has no claim either.
       if (!this.#isReadable(cid, asker))

@@ -1,0 +1,230 @@
+/**
+ * A block that only features keep, such as kept readings or the result of a job, is for readers that have the right of one
+ * of those features. A block that an ordinary pin has too is ordinary content.
+ *
+ * One index covers the pins of such features. A second one covers the ordinary pins, and is built only when somebody asks
+ * for a guarded block without its right.
+ */
+import { CID } from 'multiformats/cid'
+import { pinOf, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
+import { BoundedMap } from '../../../protocols/shared/bounded.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { keyOf } from '../../../protocols/shared/key-of.ts'
+import { memberId } from '../../../protocols/shared/peer-id.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
+import { isOfCell } from '../../mesh/membership/index.ts'
+import { followedLinks, isInline, isLeaf, traverse, type GetBlock } from '../content/index.ts'
+import {
+  claimedIn,
+  claimedPinOf,
+  CODECS,
+  guardsOf,
+  hasMoreRights,
+  isOrdinary,
+  mayPass,
+  ownerOf,
+  rightToRead,
+} from '../pins/index.ts'
+import { AskedGuards } from './asked-guards.ts'
+import { PinScopes } from './pin-scopes.ts'
+
+/** So few bytes follow from their hash. Empty files, empty directories and exit codes are among them. */
+const GUESSABLE_BYTES = 4
+const MAX_SENT = 16_384
+const MAX_TOLD_GUARDS = 16
+const FETCH_MS = 5000
+const UNREAD = new Uint8Array()
+
+/** A caller, or a member that asks for blocks. */
+type Reader = Caller & { peerId?: string }
+/** A guard, and the pin that has it if that is known. */
+type Guard = { by: string; root?: string }
+
+const peerIdOf = ({ peerId, peer, subject }: Reader): string | undefined =>
+  subject === undefined ? (peerId ?? peer?.peerId) : undefined
+const sentKey = (reader: Reader, cid: CID): string => `${peerIdOf(reader) ?? reader.name} ${keyOf(cid.multihash.bytes)}`
+
+export class FeatureData {
+  readonly #node: NodeContext
+  readonly #asked: AskedGuards
+  readonly #sent = new BoundedMap<string, true>(MAX_SENT)
+  #guarded: Promise<PinScopes> | undefined
+  #ordinary: Promise<PinScopes> | undefined
+  #hasSeenGuards = false
+
+  constructor(node: NodeContext) {
+    this.#node = node
+    this.#asked = new AskedGuards(node)
+  }
+
+  async stop(): Promise<void> {
+    for (const scopes of await this.#opened()) await scopes.stop()
+  }
+
+  async rescan(): Promise<void> {
+    for (const scopes of await this.#opened()) scopes.rescan()
+  }
+
+  /** A light node that cannot ask its cell refuses, because it cannot know. */
+  mayRead(reader: Reader, cid: CID): Promise<boolean> {
+    return this.#closedBy(reader, cid).then(
+      (guard) => guard === undefined,
+      () => false,
+    )
+  }
+
+  /** @throws {CodedError} E_FORBIDDEN, which names the missing right */
+  async requireBlock(reader: Reader, cid: CID, signal: AbortSignal): Promise<void> {
+    const by = await this.#closedBy(reader, cid)
+    if (by === undefined) return
+    const peerId = peerIdOf(reader)
+    if (peerId !== undefined && (await this.#node.content.isHeldBy(peerId, cid, signal))) return
+    const { actions, resource } = rightToRead(by)
+    demand(reader, actions[0]!, resource, `${cid} belongs to ${ownerOf(by).what}, so reading it needs ${actions[0]}`)
+  }
+
+  /**
+   * Checks the blocks that the cell or the reader can supply now.
+   *
+   * @param options.isWhole - the reader says that it has added the content, so no block with links may be missing
+   */
+  async requireBelow(reader: Reader, root: CID, { isWhole = false }, signal: AbortSignal): Promise<void> {
+    if (!(await this.#mayWithhold(reader))) return
+    const [fetch, seen] = [this.#fromCell(peerIdOf(reader)), new Set<string>()]
+    const mayLack = !isWhole || mayAccess(reader, 'pin.write', ALL_RESOURCES)
+    const get: GetBlock = async (cid, ended) => {
+      await this.requireBlock(reader, cid, ended)
+      if (isLeaf(cid)) return UNREAD
+      return fetch(cid, ended).catch((error: unknown) =>
+        mayLack && codeOf(error) === 'E_CONTENT_NOT_FOUND' ? UNREAD : Promise.reject(error),
+      )
+    }
+    const visit = (bytes: Uint8Array, { cid }: { cid: CID }) => {
+      const links = bytes === UNREAD ? [] : linksOrNone(cid, bytes)
+      const unseen = links.filter((link) => seen.size < seen.add(keyOf(link.bytes)).size)
+      return { output: [], children: unseen.map((link) => ({ cid: link, context: undefined })) }
+    }
+    await traverse({ cid: root, context: undefined }, { get, visit, signal }).next()
+  }
+
+  async noteSent(reader: Reader, cid: CID): Promise<void> {
+    if (!(await this.mayRead(reader, cid))) this.#sent.set(sentKey(reader, cid), true)
+  }
+
+  /** Answers a light node. A node that may not read a block learns nothing about it. */
+  async answer(blocks: readonly CID[], asker: Reader): Promise<string[][]> {
+    if (this.#node.cellState === undefined) throw new CodedError('E_NOT_IN_ROLE', 'only a full node knows the pins')
+    const guardsFor = async (cid: CID): Promise<string[]> => {
+      const guards = (await this.#guardsOn(cid)).filter(({ by }) => mayPass(asker, by, peerIdOf(asker)))
+      if (guards.length === 0 || (await this.#isOrdinary(cid))) return []
+      return [...new Set(guards.map(({ by }) => by))].slice(0, MAX_TOLD_GUARDS)
+    }
+    return Promise.all(blocks.map(guardsFor))
+  }
+
+  /** Returns a guard that keeps a reader from a block, or undefined if the reader may have the block. */
+  async #closedBy(reader: Reader, cid: CID): Promise<string | undefined> {
+    if (isInline(cid)) return undefined
+    const isLight = this.#node.cellState === undefined
+    const guards = isLight ? await this.#guardsOnLight(reader, cid) : await this.#guardsOn(cid)
+    const passes = ({ by, root }: Guard): boolean =>
+      mayPass(reader, by, peerIdOf(reader)) || (root !== undefined && reader.owns?.('content.read', root) === true)
+    if (guards.length === 0 || guards.some(passes) || this.#sent.has(sentKey(reader, cid))) return undefined
+    return !isLight && (await this.#isOrdinary(cid)) ? undefined : guards[0]!.by
+  }
+
+  /** A light node gets only the blocks that it may read itself, so it has nothing to keep from a reader with its rights. */
+  async #mayWithhold(reader: Reader): Promise<boolean> {
+    if (this.#node.cellState === undefined) return hasMoreRights(this.#node.membership.self.allow, reader)
+    await this.#currentGuarded()
+    return this.#hasSeenGuards
+  }
+
+  async #currentGuarded(): Promise<PinScopes> {
+    const scopes = await (this.#guarded ??= this.#openGuarded())
+    await scopes.catchUp()
+    return scopes
+  }
+
+  /** A light node has pins of its own too, such as a kept session of practice. */
+  async #guardsOnLight(reader: Reader, cid: CID): Promise<Guard[]> {
+    const { content, pins, api } = this.#node
+    const own =
+      (await content.local.get(cid)) && (await pins?.operations.get(`${cid}`, api.stopping).catch(() => undefined))
+    const asked = (await this.#mayWithhold(reader)) ? await this.#asked.of(cid) : []
+    return [...(own ? guardsOf(claimedPinOf(own)) : []), ...asked].map((by) => ({ by }))
+  }
+
+  async #guardsOn(cid: CID): Promise<Guard[]> {
+    const scopes = await this.#currentGuarded()
+    if (!this.#hasSeenGuards) return []
+    const above = scopes.index.isLinked(cid) ? await Array.fromAsync(scopes.index.scopesOf(cid)) : []
+    const { tree } = this.#node.cellState!
+    const pins = [...rootsAt(tree, cid), ...above.flatMap((root) => pinOf(tree, root) ?? [])]
+    return pins.flatMap((pin) => guardsOf(claimedIn(tree, pin)).map((by) => ({ by, root: pin.cid })))
+  }
+
+  async #isOrdinary(cid: CID): Promise<boolean> {
+    const { cellState, content } = this.#node
+    const opens = (pin: AgreedPin | undefined): boolean =>
+      pin !== undefined && isOrdinary(claimedIn(cellState!.tree, pin))
+    if (rootsAt(cellState!.tree, cid).some(opens)) return true
+    if (((await content.sizeOf(cid)) ?? Infinity) <= GUESSABLE_BYTES) return true
+    const scopes = await (this.#ordinary ??= this.#open('ordinary-blocks', (tree, pin) =>
+      isOrdinary(claimedIn(tree, pin)),
+    ))
+    return (await scopes.find(cid, (root) => opens(pinOf(cellState!.tree, root)))) !== undefined
+  }
+
+  /** A token's call fetches with the rights of this node, so the links of the pins that others hold count too. */
+  #openGuarded(): Promise<PinScopes> {
+    const { content } = this.#node
+    const isGuarded = (tree: Tree, pin: AgreedPin): boolean =>
+      guardsOf(claimedIn(tree, pin)).length > 0 && (this.#hasSeenGuards = true)
+    return this.#open('guarded-blocks', isGuarded, {
+      has: (cid) => content.has(cid),
+      stored: (cid) => this.#fromCell()(cid, AbortSignal.timeout(FETCH_MS)),
+    })
+  }
+
+  async #open(
+    store: string,
+    isIndexed: (tree: Tree, pin: AgreedPin) => boolean,
+    content: Pick<NodeContext['content'], 'stored' | 'has'> = this.#node.content,
+  ): Promise<PinScopes> {
+    const scopesOf = (tree: Tree, pin: AgreedPin) =>
+      isIndexed(tree, pin) && pin.mode === 'recursive' && !isLeaf(CID.parse(pin.cid)) ? [{ isDirect: false }] : []
+    const scopes = new PinScopes(this.#node, { store, scopesOf, content })
+    await scopes.start()
+    return scopes
+  }
+
+  async #opened(): Promise<PinScopes[]> {
+    const opened = await Promise.allSettled([this.#guarded, this.#ordinary])
+    return opened.flatMap((one) => (one.status === 'fulfilled' && one.value) || [])
+  }
+
+  /** Reads from the store, or else from the connected full nodes of the cell and from one further member. */
+  #fromCell(peerId?: string): GetBlock {
+    const { content, membership, network } = this.#node
+    const full = network.libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
+    const holders = peerId ? [memberId(peerId), ...full] : full
+    return content.fetching({ holders, isReadOnly: true, maySearch: () => false })
+  }
+}
+
+/** Returns the pins whose root is this block, under any codec. */
+function rootsAt(tree: Tree, { code, multihash }: CID): AgreedPin[] {
+  return [...new Set([code, ...CODECS])].flatMap((one) => pinOf(tree, `${CID.createV1(one, multihash)}`) ?? [])
+}
+
+/** The pin of such a block fails by itself, and says why. */
+function linksOrNone(cid: CID, bytes: Uint8Array): readonly CID[] {
+  try {
+    return followedLinks(cid, bytes)
+  } catch {
+    return []
+  }
+}

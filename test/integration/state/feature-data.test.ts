@@ -1,0 +1,218 @@
+// Plants markers in the data of features, and asks for them as the limited members and the tokens of the same cell.
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import * as dagPb from '@ipld/dag-pb'
+import { expect } from 'chai'
+import { CID } from 'multiformats/cid'
+import { LIGHT_RIGHTS } from '../../../node/base/host/member-limit.ts'
+import { sampleOf } from '../../helpers/api/access-samples.ts'
+import { ROUTES } from '../../helpers/api/routes.ts'
+import { Household } from '../../helpers/cell/household.ts'
+import { tinyLlama } from '../../helpers/compute/model-files.ts'
+import { Markers } from '../../helpers/privacy/markers.ts'
+import { eventually } from '../../helpers/processes.ts'
+import { ROOT } from '../../helpers/kairos.ts'
+
+const RIGHTS = [...LIGHT_RIGHTS.filter((right) => !/pin.own|folder/.test(right)), 'pin.write', 'name.set', 'job.run']
+const READS = ROUTES.filter(({ method, policy, live }) => method === 'GET' && policy !== 'none' && !live)
+
+describe('the data of features', function () {
+  this.timeout(240_000)
+  const markers = new Markers()
+  const mark = (label: string) => markers.text(label)
+  /** The CIDs of guarded blocks, and one token for the full node and the light one that has all rights. */
+  const secrets = new Map<string, string>()
+  let mesh: Household
+  let token: string
+
+  const did = async (node: string, line: string) => (await mesh.did(node, ...line.split(' '))).trim()
+  const attempt = (node: string, line: string) => mesh.kairos(node, ...line.split(' '))
+  const file = async (name: string, content: string | Buffer) => {
+    await writeFile(mesh.stage.path(name), content)
+    return mesh.stage.path(name)
+  }
+  async function open(node: string, path: string, { as, ...init }: RequestInit & { as?: string } = {}) {
+    const read = async (name) => (await readFile(mesh.stage.path(node, name), 'utf8')).trim()
+    const headers = { authorization: `Bearer ${as ?? (await read('api.token'))}`, ...init.headers }
+    return fetch(`${await read('api')}${path}`, { ...init, headers, signal: AbortSignal.timeout(3000) })
+  }
+  async function request(...given: Parameters<typeof open>) {
+    const answer = await open(...given)
+    return { status: answer.status, body: Buffer.from(await answer.arrayBuffer()) }
+  }
+  const block = (node: string, cid: string, as?: string) =>
+    request(node, `/api/v0/block/get?arg=${cid}`, { method: 'POST', as })
+  async function linkTo(node: string, cid: string, as?: string): Promise<string> {
+    const body = new FormData()
+    const Links = [{ Name: 'loot', Hash: CID.parse(cid) }]
+    body.append('file', new Blob([dagPb.encode({ Data: Uint8Array.of(8, 1), Links })]))
+    const put = await request(node, '/api/v0/block/put?cid-codec=dag-pb', { method: 'POST', body, as })
+    return JSON.parse(`${put.body}`).Key
+  }
+
+  before(async () => {
+    mesh = await Household.open()
+    await mesh.found('desk')
+    await mesh.join('tablet', 'desk', '--role', 'light')
+    await mesh.join('laptop', 'desk', '--role', 'light', '--allow', 'all')
+    await mesh.join('friend', 'desk', '--cell', 'friend', '--rights', 'issue', 'found')
+    await mesh.connect('tablet', 'laptop')
+    token = await did(
+      'desk',
+      `token create app -q --allow ${[...RIGHTS, 'event.read', 'search.read'].join(' --allow ')}`,
+    )
+
+    await did('desk', 'signal add heat --push --level --keep 1d')
+    await did('desk', `signal import heat ${await file('heat.csv', 'time,value\n2027-01-01 12:00,12.5\n')}`)
+    const script = `export default (job) => job.env.A + '${mark('result of a job').slice(1)}'`
+    const input = await file('input.txt', mark('input of a job'))
+    await did('desk', `job run ${await file('pay.js', script)} --env A=m --input in=${input}`)
+    await did('desk', `model add ${await file('tiny.gguf', tinyLlama('tiny'))} --name tiny`)
+    const agent = `export default { keep(text, me) { me.state.text = text; return '${mark('script of an agent')}' } }`
+    await did('desk', `agent start clerk ${await file('agent.js', agent)}`)
+    await did('desk', `agent ask clerk keep "${mark('state of an agent')}"`)
+    const handler = `export default { fetch: () => new Response('${mark('script of a function')}') }`
+    await did('desk', `function deploy greet ${await file('greet.js', handler)}`)
+    await did(
+      'desk',
+      `data add visits ${await file('visits.csv', `x,kind\n1,${mark('row of a data set')}\n`)} --budget 8`,
+    )
+    const glyph = await did('desk', `glyph add ${join(ROOT, 'bootstrap/glyphs/box.md')} -q`)
+    await did('desk', `practice remind ${glyph} --at 21:30`)
+    for (const [node, where] of [
+      ['desk', ''],
+      ['laptop', ' --local'],
+    ]) {
+      const cid = await did(node, `add -Q --no-pin ${await file('session.json', mark(`session at ${node}`))}`)
+      await did(node, `pin add ${cid} --metadata type=practice${where}`)
+      secrets.set(`session at ${node}`, cid)
+    }
+
+    for (const { cid, name, claims = [], metadata } of (await mesh.json('desk', 'pin', 'ls', '--features')).pins)
+      if (metadata.type === 'model' || claims.some(({ kind }) => kind === 'job' || kind === 'readings'))
+        secrets.set(`${name} ${cid}`, cid)
+    const result = [...secrets].find(([label]) => label.startsWith('job result'))![1]
+    secrets.set('result', result)
+    secrets.set('stdout', (await mesh.json('desk', 'stat', `${result}/stdout`)).cid)
+    expect([...secrets.keys()].join())
+      .to.match(/readings|heat/)
+      .and.match(/job input/)
+    // The laptop may read all of it, and keeps what it has read.
+    for (const [label, cid] of secrets) {
+      const { status, body } = await block('laptop', cid)
+      expect(status, label).to.equal(200)
+      markers.bytes(`block of ${label}`, body.subarray(-64))
+      markers.cid(`CID of ${label}`, cid)
+    }
+  })
+  after(() => mesh.close())
+
+  it('is in no answer to a caller that has the default rights', async () => {
+    await eventually('the index has the result', async () =>
+      (await did('desk', `search ${mark('result of a job')}`).catch(() => '')).includes('stdout'),
+    )
+    const askers = [['desk'], ['tablet'], ['friend'], ['desk', token], ['laptop', token]] as const
+    const more = [
+      '/api/v1/pins?features=true',
+      '/api/v1/pins?local=true',
+      '/api/v1/pins/statuses?features=true',
+      '/api/v1/query?what=pins&all=true',
+    ]
+    const paths = READS.flatMap((route) => {
+      const sample = sampleOf(route)
+      return sample === undefined ? [] : `${route.path}?${new URLSearchParams(sample as Record<string, string>)}`
+    })
+    await Promise.all(
+      askers.map(async ([node, as]) => {
+        const note = (place: string, bytes: Buffer) => markers.search(`${node}${as ? ' token' : ''}`, place, bytes)
+        for (const path of [...more, ...paths])
+          note(path, (await request(node, path, { as }).catch(() => undefined))?.body ?? Buffer.of())
+        const search = await attempt(node, `search ${mark('result of a job')} --json${as ? ` --token ${as}` : ''}`)
+        expect(search.stdout.includes('stdout')).to.equal(node === 'desk' && as === undefined)
+      }),
+    )
+    // The name of a model is a name like any other.
+    const leaks = ['tablet', 'friend', 'desk token', 'laptop token'].flatMap((asker) =>
+      Object.entries(markers.seenBy(asker)).filter(([label, place]) => !(/tiny/.test(label) && /name/.test(place))),
+    )
+    expect(leaks).to.deep.equal([])
+    expect(markers.seenBy('desk')).to.include.keys('CID of result', 'CID of session at desk')
+  })
+
+  it('is in no event that a token gets', async () => {
+    const page = await did('desk', `add -Q ${await file('page.txt', 'a page')}`)
+    async function eventsUntilPage(as?: string): Promise<string> {
+      let heard = ''
+      for await (const chunk of (await open('desk', '/api/v1/events?cursor=0', { as })).body!)
+        if ((heard += Buffer.from(chunk)).includes(page)) break
+      // The name of a model is a name like any other.
+      return heard.replaceAll(/^event: name\n.*\n.*/gm, '')
+    }
+    const [ofOwner, ofToken] = [await eventsUntilPage(), await eventsUntilPage(token)]
+    expect(ofOwner).to.include(secrets.get('result'))
+    expect(ofToken).to.include(page)
+    expect([...secrets].filter(([, cid]) => ofToken.includes(cid))).to.deep.equal([])
+  })
+
+  it('is refused to a token that knows its CID, with the name of the missing right', async () => {
+    for (const node of ['desk', 'laptop'])
+      for (const [label, cid] of secrets) {
+        if (node === 'desk' && label === 'session at laptop') continue
+        const { body } = await block(node, cid, token)
+        expect(`${body}`, `${label} at ${node}`).to.match(/(job|readings|model|practice)\.read/)
+      }
+    for (const line of [
+      'cat CID/stdout',
+      'ls CID',
+      'stat CID',
+      `get CID -o ${mesh.stage.path('out')}`,
+      'diff CID CID/stdout',
+    ])
+      expect(
+        (await attempt('desk', `${line.replaceAll('CID', secrets.get('result')!)} --token ${token}`)).code,
+        line,
+      ).to.equal(8)
+  })
+
+  it('reaches no limited member that knows its CID, also not through a light node that has it', async () => {
+    const answers = await Promise.all([...secrets.values()].map((cid) => block('tablet', cid).catch(() => undefined)))
+    expect(answers.filter((answer) => answer?.status === 200)).to.deep.equal([])
+    for (const node of ['tablet', 'friend']) markers.searchDisk(`disk of ${node}`, mesh.stage.path(node))
+    for (const node of ['tablet', 'friend'])
+      expect(Object.keys(markers.seenBy(`disk of ${node}`)).filter((label) => !label.startsWith('CID'))).to.deep.equal(
+        [],
+      )
+  })
+
+  it('does not become ordinary content through a pin, a name or a job of such a caller', async () => {
+    const [stdout, program] = [secrets.get('stdout')!, await file('copy.js', 'export default () => 1')]
+    for (const [node, as] of [['desk', token], ['laptop', token], ['tablet']] as const) {
+      const parent = await linkTo(node, stdout, as)
+      const lines = [
+        `pin add ${stdout}`,
+        `pin add ${parent}`,
+        ...(as ? [`name set loot ${parent}`, `cat ${parent}/loot`] : []),
+      ]
+      if (node === 'desk') lines.push(`job run ${program} --input in=${parent}`)
+      for (const line of lines)
+        expect((await attempt(node, as ? `${line} --token ${as}` : line)).stderr, `${line} at ${node}`).to.include(
+          'job.read',
+        )
+    }
+  })
+
+  it('is not given to the operators that check a job through a link in its input', async () => {
+    const kept = await did('desk', `add -Q ${await file('private.txt', 'private')}`)
+    const parent = await linkTo('desk', kept)
+    const { stderr } = await attempt('desk', `job run ${mesh.stage.path('copy.js')} --input in=${parent} --operators 2`)
+    expect(stderr).to.include(`links to ${kept}, which is private content`)
+  })
+
+  it('is ordinary content for whoever has its bytes, and once the owner has pinned it', async () => {
+    const copy = await did('tablet', `add -Q ${await file('copy.txt', mark('input of a job'))}`)
+    expect(await did('desk', `cat ${copy} --token ${token}`)).to.equal(mark('input of a job'))
+    expect(await did('desk', `job run ${mesh.stage.path('pay.js')} --env A=x --token ${token}`)).to.match(/^x/)
+    await did('desk', `pin add ${await linkTo('desk', secrets.get('stdout')!)}`)
+    expect(await did('tablet', `cat ${secrets.get('stdout')}`)).to.equal(mark('result of a job'))
+  })
+})
