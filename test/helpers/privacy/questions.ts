@@ -110,7 +110,6 @@ export const ROUTES: Record<string, Question<object>> = {
       { name, limit: 1, back: 1 },
     ]),
   'names/state': plain,
-  'names/sign': () => [{ index: 1 }],
   'chain/halt': plain,
   'names/record': ({ ipns }) => [{ address: ipns.address }],
   'readings/block': { about: (cid) => [{ cid: `${CID.createV1(dagCbor.code, cid.multihash)}` }] },
