@@ -63,7 +63,7 @@ import { rollups } from './sensing/rollups/feature.ts'
 import { scale } from './ops/scale/feature.ts'
 import { schemas } from './state/schemas/feature.ts'
 import { search } from './compute/search/feature.ts'
-import { shares } from './mesh/shares/feature.ts'
+import { sharing } from './mesh/shares/feature.ts'
 import { signals } from './sensing/signals/feature.ts'
 import { stable } from './ops/maintenance/feature.ts'
 import { status } from './ops/status/feature.ts'
@@ -96,7 +96,7 @@ export const CORE: readonly Feature[] = [
   du,
   verify,
   names,
-  shares,
+  sharing,
   sharedContent,
   chain,
   clocks,

@@ -22,6 +22,13 @@ async function publish(node: string, name: string, content: string | Buffer, fla
   return (await run(node, `add -rQ ${path(name)}${flags}`)).stdout.trim()
 }
 
+/** Gives a name of alpha a new version, and leaves its audience as it is. */
+async function move(name: string, content: string): Promise<string> {
+  const cid = await publish('alpha', 'next', content)
+  await did('alpha', `name set ${name} ${cid}`)
+  return cid
+}
+
 async function vote(node: string, on: RegExp): Promise<void> {
   const isAsked = async () => (await json(node, 'validator motions')).motions.find(({ text }) => on.test(text))
   await did(node, `validator vote ${(await eventually(`${node} is asked`, isAsked)).id}`)
@@ -29,6 +36,122 @@ async function vote(node: string, on: RegExp): Promise<void> {
 
 const isConnected = async (node: string, to: string) =>
   (await json(node, 'peers')).peers.some(({ name, connected }) => name === to && connected)
+
+describe('partners', function () {
+  this.timeout(300_000)
+  const versions: string[] = []
+  const version = () => publish('alpha', 'scans', randomBytes(400_000), ' --with beta')
+
+  before(async () => {
+    mesh = await Household.open()
+    await mesh.found('alpha', '--cell', 'alpha')
+    for (const name of ['beta', 'gamma']) {
+      await mesh.join(name, 'alpha', '--operator', name, '--weight', '0')
+      await mesh.succeeds(name, 'kv', 'set', 'founded', '1')
+      await did(name, 'host allow alpha --space 1MiB')
+    }
+  })
+  after(() => mesh.close())
+
+  it('hear once of each new share, and list it by name', async () => {
+    await writeFile(path('notes.txt'), 'notes')
+    await did('alpha', `add ${path('notes.txt')} --share beta`)
+    await publish('alpha', 'survey', 'first', ' --with beta,gamma --wait')
+    await mkdir(path('photos'))
+    await did('alpha', `folder add ${path('photos')} --key-file ${path('photos.key')}`)
+    await did('alpha', 'folder share photos beta')
+    await says('beta', 'status', /^New +alpha now shares .*a folder/m)
+    for (const command of ['share ls', 'name ls']) {
+      const text = await did('beta', command)
+      expect(text).to.match(/^pin +notes.txt +alpha +kairos get baf/m)
+      expect(text).to.match(/^folder +photos +alpha +kairos folder join/m)
+      expect(text).to.include('alpha/survey')
+    }
+    expect((await json('gamma', 'share ls')).received.rows.map(({ name }) => name)).to.deep.equal(['survey'])
+    await mesh.end('beta')
+    await publish('alpha', 'later', 'later', ' --name later --share beta')
+    await mesh.run('beta')
+    await says('beta', 'status', /^New +alpha now shares later;/m)
+    await did('beta', 'share ls')
+    expect(await did('beta', 'status')).not.to.include('now shares')
+  })
+
+  it('see a folder whose home is elsewhere among what leaves their cell', async () => {
+    await did('beta', `folder join photos ${path('beta-photos')}`)
+    await mesh.end('alpha')
+    const text = await did('beta', 'share ls')
+    expect(text).to.match(/^folder +\w+ +alpha +kairos folder rm/m)
+    expect(text).to.include('What alpha may share with you is missing')
+  })
+
+  it('say that a count is partial while the owner is away', async () => {
+    expect(await did('beta', 'pin ls')).to.match(/@alpha\/survey .* here /)
+    const { cid } = (await json('beta', 'pin ls')).pins.find(({ name }) => name === '@alpha/survey')
+    expect(await did('beta', `pin status ${cid}`)).to.include('alpha has not told its count')
+    await mesh.run('alpha')
+    await says('beta', `pin status ${cid}`, /3 of 3 copies/)
+  })
+
+  it('are taken out of an audience one by one', async () => {
+    expect(await did('alpha', 'share rm name survey --from gamma')).to.include('with gamma has ended')
+    expect(await did('alpha', 'share ls')).not.to.include('gamma')
+    expect(await output('alpha', 'share rm name survey --from gamma')).to.include('no cell gamma in the audience')
+    const cid = await move('survey', 'second')
+    await says('beta', `cat ${cid}/data`, /^second/)
+    expect((await run('gamma', `cat ${cid}/data`)).stdout).to.equal('')
+    const first = await publish('alpha', 'open', 'first', ' --name open --share mesh')
+    await move('open', 'second')
+    await did('alpha', 'share rm name open --from beta')
+    expect(await did('alpha', 'share ls')).to.match(/^name +open +gamma /m)
+    expect(await did('gamma', `cat ${first}/data`)).to.equal('first')
+  })
+
+  it('are refused before any timeout, and alike for private and missing content', async () => {
+    const missing = 'bafybeibnvnquzgd4a55rshixdcawgevohhjqdxxp6sb6wvxb5wwwlqwtn4'
+    const secret = await publish('alpha', 'secret', 'secret')
+    const ask = async (cid: string) => (await output('beta', `cat ${cid}/data --timeout 5s`)).replaceAll(cid, 'CID')
+    expect(await ask(secret)).to.include('E_CONTENT_NOT_FOUND: nobody offers CID')
+    expect(await ask(secret)).to.equal(await ask(missing))
+    await mesh.end('gamma')
+    expect(await output('alpha', `ls ${missing} --timeout 5s`)).to.match(/nobody offers .* gamma cannot be asked/)
+  })
+
+  it('see the same released versions, and who can free their room', async () => {
+    for (const count of [1, 2]) {
+      versions.push(await version())
+      await says('alpha', `pin status ${versions[count - 1]}`, /at beta: held/)
+    }
+    await says('beta', `pin status ${versions[0]}`, /released by alpha, stays until 20/)
+    expect(await did('beta', 'pin ls')).to.match(/released by alpha, stays until/)
+    versions.push(await version())
+    await says(
+      'alpha',
+      `pin status ${versions[2]}`,
+      /released versions? takes? room there until .* `kairos host free alpha`/,
+    )
+    const { released } = (await json('beta', 'host ls')).guests[0]
+    expect(released.first.map(({ cid }) => cid)).to.include(versions[0])
+    expect((await json('alpha', 'host ls')).hosts[0].released).to.deep.equal(released)
+    for (const node of ['alpha', 'beta']) expect(await did(node, 'host ls')).to.match(new RegExp(`${versions[0]} +20`))
+  })
+
+  it('free them with one command, and the newest version arrives', async () => {
+    expect(await did('beta', 'host free alpha --yes')).to.match(/unpinned \d released version/)
+    await says('alpha', `pin status ${versions[2]}`, /at beta: held/)
+  })
+
+  it('see the released versions at a host that has no current one', async () => {
+    await mesh.run('gamma')
+    await says('alpha', 'host ls', /RELEASED AT gamma/)
+  })
+
+  it('are not blamed for removing the pin of a released version, which frees its room', async () => {
+    await says('beta', `pin status ${versions[1]}`, /released by alpha/)
+    await did('beta', `pin rm ${versions[1]} --all-claims`)
+    await eventually('the room is free', async () => (await json('beta', 'host ls')).guests[0].usedBytes < 500_000)
+    for (const node of ['alpha', 'beta']) expect(await output(node, 'doctor')).not.to.match(/removed|no longer held/)
+  })
+})
 
 describe('a partnership that ends', function () {
   this.timeout(300_000)
@@ -112,7 +235,7 @@ describe('a partnership that ends', function () {
     await did('alpha', `validator move operator --cell beta --weight 0 --member ${await mesh.peerId('beta')}`)
     await mesh.connect('beta', 'alpha')
     await says('beta', `cat ${await publish('alpha', 'open', 'again', ' --share mesh')}/data`, /^again/)
-    const cid = await publish('alpha', 'survey', 'after')
+    const cid = await move('survey', 'after')
     expect((await run('beta', `cat ${cid}/data --timeout 8s`)).stdout).to.equal('')
   })
 })

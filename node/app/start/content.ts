@@ -26,6 +26,9 @@ const MAX_DIALLED = 16
 /** Nearly all content is refused to a witness, so it says that soon. */
 const WITNESS_SEARCH_MS = 5000
 
+/** A refused reader waits this long for the members that a search dials. */
+const DIAL_PATIENCE_MS = 3000
+
 /** Opens the block store. A relay keeps no content and gets a stand-in that refuses every call. */
 export async function startContent(runtime: Runtime, services: Agreeing): Promise<Content> {
   const { config, log, pinCounts } = runtime
@@ -50,7 +53,11 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       log,
       now: services.clock.system,
       provide: (root) => cell && isForMesh(cell.state.tree, `${root.toV1()}`) && network.provide(root),
-      search: { circleOf: (peer) => circleOf(membership, `${peer}`), dialHolders: (all) => dialHolders(services, all) },
+      search: {
+        circleOf: (peer) => circleOf(membership, `${peer}`),
+        dialHolders: (all) => dialHolders(services, all),
+        patienceMs: (root) => patienceFor(services, root),
+      },
       describeAbsence: (root) => describeAbsence(services, root),
       resolveName: (path, signal, at) => runtime.features.use(names).resolvePath(path, signal, at),
       guardOf: (signal) => guardOf(runtime, callerOf(signal)),
@@ -102,6 +109,14 @@ function dialHolders({ membership, network: { libp2p } }: Agreeing, isThorough: 
     : full.filter(({ cell }) => full.length <= MAX_DIALLED || cell === self.cell)
   const some = absent.sort(() => Math.random() - 0.5).slice(0, MAX_DIALLED)
   for (const { peerId } of some) libp2p.dial(memberId(peerId)).catch(() => undefined)
+}
+
+/** A pin of this cell is on its way, and in a large mesh only the DHT knows the holders, so those readers wait. */
+function patienceFor({ cell, membership, network }: Agreeing, root: CID): number {
+  if (network.isLarge || (cell && pinOf(cell.state.tree, root.toV1().toString()))) return Infinity
+  const present = new Set([membership.self.peerId, ...network.libp2p.getPeers().map(String)])
+  const isAway = ({ peerId }: { peerId: string }): boolean => !present.has(peerId) && !!circleOf(membership, peerId)
+  return membership.members().some(isAway) ? DIAL_PATIENCE_MS : 0
 }
 
 /** Tells content that nobody has from content whose holder is away. */

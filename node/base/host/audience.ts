@@ -19,6 +19,14 @@ export interface Shared {
   audience: Audience
   /** The command that ends the sharing, unless `kairos share rm` does. Null means that it is always shared. */
   end?: Command | null
+  /** Ends what else these cells have by this share, once they have been taken out of its audience. */
+  onNarrowed?(cells: readonly string[], signal: AbortSignal): Promise<void>
+}
+
+/** One thing that a cell shares, as its reader is told of it. */
+export interface Offer extends Pick<Shared, 'kind' | 'name' | 'label'> {
+  /** The reader's cell may change it too. */
+  isWritable?: true
 }
 
 /** Lists what a feature's agreed state opens to others, whether confirmed or not. Every new generation holds all of it back. */

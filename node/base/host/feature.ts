@@ -9,7 +9,7 @@ import type { Handler } from '../http/serve.ts'
 import type { Config } from '../config/schema.ts'
 import type { Admit } from '../http/caller.ts'
 import type { DhtNamespace, TopicSpec } from './network-hooks.ts'
-import type { ListOpenings, Shared } from './audience.ts'
+import type { ListOpenings, Offer, Shared } from './audience.ts'
 import type { Departure } from './departure.ts'
 import type { ErrorTable } from './error-kinds.ts'
 import type { EventRight } from './events.ts'
@@ -115,6 +115,10 @@ export interface Feature<Provided = unknown> {
   departure?: Departure
   /** Lists what the feature lets other cells read, for `kairos share ls`. It is called on a full node, and should start nothing. */
   shared?(node: NodeContext): Promise<Iterable<Shared>>
+  /** Lists what one other cell may read, for that cell's `kairos share ls`. It is called on a full node. */
+  offered?(node: NodeContext, cell: string): Promise<Iterable<Offer>>
+  /** Adds the names that only this node knows to what another cell shares. */
+  labelOffers?(node: NodeContext, offers: Offer[], signal: AbortSignal): Promise<Offer[]>
   /** Protects what a thief could read. It is called on the node that has removed a member as stolen. */
   onStolen?(node: NodeContext, peerId: string): Promise<void>
   /** Takes away what a removed member has or has issued. It says what it did, and what a person must still do. */

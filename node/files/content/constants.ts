@@ -30,6 +30,8 @@ export const CANCEL_DELAY_MS = 25
 export const CANCEL_TIMEOUT_MS = 5_000
 /** How often a pending ask looks at its peer. */
 export const ASK_CHECK_MS = 500
+/** How often a reader looks whether everybody has refused its first block. */
+export const REFUSAL_CHECK_MS = 100
 /** A block that nobody sent in this time is reported as not found. */
 export const BLOCK_TIMEOUT_MS = 30_000
 /** The earlier trees that one add may build on. Their CIDs travel in its URL. */

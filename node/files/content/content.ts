@@ -408,7 +408,7 @@ class ContentService implements Content {
     { isForSending }: Sending = {},
   ): Promise<{ cid: CID; tree: TreeOptions }> {
     const parsed = parsePath(isNameOrLabel(path) ? await this.resolveName(path, signal) : path)
-    const tree = { get: this.fetchingFor(signal, { isReadOnly: true, isForSending }), signal }
+    const tree = { get: this.fetchingFor(signal, { isReadOnly: true, isImpatient: true, isForSending }), signal }
     return { cid: await resolvePath(parsed, tree), tree }
   }
 

@@ -9,6 +9,7 @@ import type { Tenants } from './tenants.ts'
 import type { Host } from './host.ts'
 import * as routes from './peer-routes.ts'
 import type { PinCopies } from './pin-copies.ts'
+import { releasedOf, withReleased } from './released.ts'
 
 const FINDS = { burst: 30, ratePerSecond: 0.5 }
 
@@ -26,8 +27,9 @@ export function peerHandlers({ state, tenants, host, pinCopies }: Parts): Handle
   return [
     servePeer(routes.showAllowance, async (_, { cell }) => {
       const { spaceBytes, usedBytes } = await requireTenant(cell)
-      return { spaceBytes, usedBytes }
+      return { spaceBytes, usedBytes, ...withReleased(state.tree, cell) }
     }),
+    servePeer(routes.showReleased, (_, { cell }) => releasedOf(state.tree, cell) ?? null),
     servePeer(routes.showHolding, ({ params, signal }, { cell }) =>
       requireTenant(cell).then(() => host.status(cell, params, signal)),
     ),

@@ -1,9 +1,9 @@
 import { advise } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
-import { allowTenant, removeTenant, showHosting } from './routes.ts'
+import { allowTenant, freeReleased, removeTenant, showHosting } from './routes.ts'
 import { EVERY_OPERATOR } from './schemas.ts'
-import { allowedText, hostingText, removedText } from './text.ts'
+import { allowedText, freedText, hostingText, removedText } from './text.ts'
 
 export const register: Register = (program, io) => {
   const host = program.command('host').description('keep copies for other operators')
@@ -39,6 +39,13 @@ export const register: Register = (program, io) => {
     description: 'list the tenants of this cell and its hosts, with the space that is used',
     examples: ['kairos host ls', 'kairos host ls --json'],
     text: hostingText,
+  })
+  routeVerb(host, io, freeReleased, {
+    description: 'free the room of the versions that a tenant has released; its current copies stay',
+    warning: ({ cell }) =>
+      `${cell} will no longer be able to get back what it has released, for example after a theft.`,
+    examples: ['kairos host free alpha'],
+    text: freedText,
   })
   routeVerb(host, io, removeTenant, {
     description: 'stop hosting a cell; its content stays for the retention time',

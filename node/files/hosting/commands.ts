@@ -14,7 +14,16 @@ import {
   type Result,
 } from '../../../consensus/cell-state/index.ts'
 import type { ListOpenings } from '../../base/host/audience.ts'
-import { copies, isFolder, openingOfCopy, reportSchema, wantedCopies, type Report } from '../pins/index.ts'
+import {
+  copies,
+  holds,
+  holdSchema,
+  isFolder,
+  openingOfCopy,
+  reportSchema,
+  wantedCopies,
+  type Report,
+} from '../pins/index.ts'
 
 const count = z.int().min(0)
 const text = z.string().max(512)
@@ -35,7 +44,6 @@ const tenantSchema = z.strictObject({
 })
 export type Tenant = z.output<typeof tenantSchema>
 
-const holdSchema = z.strictObject({ endsAt: count.nullable() })
 export type Hold = z.output<typeof holdSchema>
 
 const headSchema = z.strictObject({ key: text, version: text, list: count, listHash: text, sequence: count, at: count })
@@ -43,8 +51,7 @@ export type Head = z.output<typeof headSchema>
 
 /** The cells that this cell hosts, by name. */
 export const tenants = defineFeatureMap('host-guests', tenantSchema, { maxKeys: 1024, maxBytes: 1_048_576 })
-/** The key is `CELL/SUBJECT/CID`. */
-export const holds = defineFeatureMap('host-holds', holdSchema, { maxKeys: 131_072, maxBytes: 33_554_432 })
+export { holds }
 /** The key is `CELL/SUBJECT/TIME`, so the last head of a subject is its newest. */
 export const heads = defineFeatureMap('host-heads', headSchema, { maxKeys: 32_768, maxBytes: 33_554_432 })
 

@@ -23,9 +23,10 @@ import { findHeads } from './find.ts'
 import { RETAIN_MS, tenantDocumentOf, Tenants } from './tenants.ts'
 import { Host } from './host.ts'
 import { CopyReconciler } from './copy-reconciler.ts'
-import { showAllowance } from './peer-routes.ts'
+import { showAllowance, showReleased } from './peer-routes.ts'
 import { PinCopies } from './pin-copies.ts'
-import { allowTenant, offerSpace, removeTenant, showHosting } from './routes.ts'
+import { withReleased } from './released.ts'
+import { allowTenant, freeReleased, offerSpace, removeTenant, showHosting } from './routes.ts'
 import { EVERY_OPERATOR, type HostingDocument, type TenantDocument } from './schemas.ts'
 import type { Hosting } from './types.ts'
 
@@ -45,7 +46,10 @@ export function onFullNode(node: NodeContext, state: CellState): RunningFeature<
   observe(node, state)
   return {
     async start() {
-      const changed = (keys?: readonly string[]): void => pinCopies.changed(keys)
+      const changed = (keys?: readonly string[]): void => {
+        pinCopies.changed(keys)
+        tenants.changed(keys)
+      }
       unsubscribe = state.subscribe(changed, changed)
     },
     async stop() {
@@ -115,11 +119,14 @@ function handlersOf({ node, state, tenants }: Parts): Handler[] {
   return [
     serve(showHosting, async ({ signal }) => {
       await state.read()
-      const rows = tenantMap.entries(state.tree).map(([cell, tenant]) => tenantDocumentOf(cell, tenant))
+      const rows = tenantMap
+        .entries(state.tree)
+        .map(([cell, tenant]) => ({ ...tenantDocumentOf(cell, tenant), ...withReleased(state.tree, cell) }))
       await tenants.offer.settle()
       const offerBytes = tenants.offer.bytesFor()
       const offered = offerBytes !== undefined && { offerBytes }
-      return { guests: rows.toArray(), ...offered, hosts: await hostsOf(node, state, signal) }
+      const [hosts, formerHosts] = await Promise.all([hostsOf(node, state, signal), formerHostsOf(node, state, signal)])
+      return { guests: rows.toArray(), ...offered, hosts, ...(formerHosts.length > 0 && { formerHosts }) }
     }),
     serve(allowTenant, async ({ params: { cell, spaceBytes, retainSeconds, share } }) => {
       if (cell === EVERY_OPERATOR) {
@@ -134,6 +141,7 @@ function handlersOf({ node, state, tenants }: Parts): Handler[] {
       return shortage === undefined ? tenant : { ...tenant, warnings: [`${shortage}. ${MORE_ROOM.text}`] }
     }),
     serve(offerSpace, async () => ({ spaceBytes: await tenants.offer.setUnlessDecided(MODEST_BYTES) })),
+    serve(freeReleased, ({ params, signal }) => tenants.free(params.cell, signal)),
     serve(removeTenant, ({ params: { cell, now }, signal }) =>
       cell === EVERY_OPERATOR ? offer(0) : tenants.remove(cell, now, signal),
     ),
@@ -156,6 +164,21 @@ function hostsOf(node: NodeContext, state: CellState, ended: AbortSignal): Promi
       }
     }),
   )
+}
+
+/** A tenant forgets a copy once it has released it, so it must ask the operators that it reaches. */
+async function formerHostsOf(node: NodeContext, state: CellState, ended: AbortSignal) {
+  const signal = anySignal([ended, AbortSignal.timeout(LIST_WAIT_MS)])
+  const known = new Set([node.membership.self.cell, ...wantedCopies(state.tree).map(({ host }) => host)])
+  const reached = new Set(node.network.libp2p.getPeers().map((peer) => node.membership.member(peer)?.cell))
+  const ask = async (cell: string) => {
+    const released = await askHost(node, cell, showReleased, {}, signal).catch(() => null)
+    return released === null ? [] : [{ cell, released }]
+  }
+  const cells = node.chain.state.operators
+    .map(({ cell }) => cell)
+    .filter((cell) => reached.has(cell) && !known.has(cell))
+  return (await Promise.all(cells.map(ask))).flat()
 }
 
 function observe({ metrics }: NodeContext, state: CellState): void {

@@ -3,6 +3,7 @@ import { z } from 'zod'
 import { bytes } from '../../../protocols/shared/fields.ts'
 import { definePeerRoute } from '../../base/http/peer-route.ts'
 import type { DocumentOf, ParamsOf } from '../../base/http/route.ts'
+import { released } from './schemas.ts'
 
 const MAX_ROOTS = 1024
 const MAX_LISTS = 4096
@@ -67,7 +68,15 @@ export const showAllowance = definePeerRoute({
   ...OF_TENANT,
   summary: 'Tells a tenant how much space it has and uses.',
   params: z.strictObject({}),
-  answers: { document: z.object({ spaceBytes: count, usedBytes: count }) },
+  answers: { document: z.object({ spaceBytes: count, usedBytes: count, released: released.exactOptional() }) },
+})
+
+export const showReleased = definePeerRoute({
+  name: 'hosting/released',
+  ...OF_TENANT,
+  summary: 'Tells a cell what it has released here, without making it a tenant.',
+  params: z.strictObject({}),
+  answers: { document: released.nullable() },
 })
 
 export const showHolding = definePeerRoute({

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { ALL_RESOURCES } from '../../base/http/rights.ts'
 import { defineRoute } from '../../base/http/route.ts'
-import { nothing } from '../../base/http/shapes.ts'
+import { count, nothing } from '../../base/http/shapes.ts'
 import { shareParam, shareRights } from '../../mesh/shares/index.ts'
 import { cellName } from '../pins/index.ts'
 import { tenantDocument, hostingDocument } from './schemas.ts'
@@ -49,4 +49,14 @@ export const removeTenant = defineRoute({
   summary: 'Stops hosting a cell. Its content is unpinned after the retention time.',
   params: z.strictObject({ cell: cellName, now: z.boolean().default(false).describe('Unpin its content at once') }),
   answers: { document: tenantDocument },
+})
+
+export const freeReleased = defineRoute({
+  method: 'POST',
+  path: '/api/v1/hosting/free',
+  policy: 'admin',
+  action: 'host.write',
+  summary: 'Unpins what a tenant has released, before its retention time has ended. Its current copies stay.',
+  params: z.strictObject({ cell: cellName }),
+  answers: { document: tenantDocument.extend({ freed: z.object({ roots: count, bytes: count }) }) },
 })

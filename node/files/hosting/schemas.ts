@@ -4,12 +4,28 @@ import { count, isoTime } from '../../base/http/shapes.ts'
 /** In place of a cell, this word makes or ends an offer to all operators. */
 export const EVERY_OPERATOR = 'mesh'
 
+export const MAX_RELEASED_ROWS = 32
+
+export const released = z
+  .object({
+    count,
+    until: isoTime.describe('When the last of them ends'),
+    first: z
+      .array(z.object({ subject: z.string().max(136), cid: z.string().max(128), until: isoTime }))
+      .max(MAX_RELEASED_ROWS)
+      .describe('Those that end first'),
+  })
+  .meta({ id: 'ReleasedRoots' })
+/** The roots that a tenant has released, and that stay for the retention time. */
+export type Released = z.output<typeof released>
+
 export const tenantDocument = z
   .object({
     cell: z.string(),
     spaceBytes: count,
     usedBytes: count.describe('The distinct blocks of its roots, including released ones'),
     roots: count,
+    released: released.exactOptional(),
     retainSeconds: z.number().describe('How long released content is kept'),
     ends: isoTime.nullable().describe('When its content is deleted; null while it is allowed'),
   })
@@ -23,6 +39,7 @@ const hostDocument = z
     held: count,
     spaceBytes: count.nullable().describe('Null if the host did not answer'),
     usedBytes: count.nullable(),
+    released: released.exactOptional(),
     problem: z.string().nullable(),
   })
   .meta({ id: 'HostOfCell' })
@@ -34,6 +51,10 @@ export const hostingDocument = z
       .exactOptional()
       .describe('What each further operator may keep; absent until the owner has decided'),
     hosts: z.array(hostDocument).describe('The cells that keep content of this cell'),
+    formerHosts: z
+      .array(z.object({ cell: z.string(), released }))
+      .exactOptional()
+      .describe('The cells that keep only what this cell has released'),
   })
   .meta({ id: 'HostingDocument' })
 export type HostingDocument = z.output<typeof hostingDocument>

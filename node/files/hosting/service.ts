@@ -6,7 +6,7 @@ import { copyDocument } from '../pins/index.ts'
 import { askHost } from './calls.ts'
 import { findHeads } from './find.ts'
 import { listCopies, placeCopies } from './peer-routes.ts'
-import { allowTenant, offerSpace, removeTenant, showHosting } from './routes.ts'
+import { allowTenant, freeReleased, offerSpace, removeTenant, showHosting } from './routes.ts'
 import type { Hosting } from './types.ts'
 
 export async function create(node: NodeContext): Promise<RunningFeature<Hosting>> {
@@ -43,6 +43,7 @@ function onLightNode(node: NodeContext): RunningFeature<Hosting> {
       serve(allowTenant, refuse),
       serve(offerSpace, refuse),
       serve(removeTenant, refuse),
+      serve(freeReleased, refuse),
     ],
     answers: {
       async *hosting() {

@@ -10,18 +10,21 @@ import { confirmCells, confirmOpenings, setShare } from '../../mesh/shares/index
 import type { GetBlock } from '../content/index.ts'
 import { isoOf } from '../pins/index.ts'
 import { sharedContent } from '../shared-content/index.ts'
-import { tenants, holds, openingOfSpace, type Tenant } from './commands.ts'
+import { tenants, holds, openingOfSpace, type Hold, type Tenant } from './commands.ts'
 import { editTenant, holdsOf, newMark, type TenantEdit } from './tenant-edit.ts'
 import { Ledger, type Addition } from './ledger.ts'
 import { searchRoots } from './lost-roots.ts'
 import { Offer } from './offer.ts'
 import type { Label } from './peer-routes.ts'
+import { isClaimed, releasedOf, roomTakenText } from './released.ts'
 import { EVERY_OPERATOR, type TenantDocument } from './schemas.ts'
 
 const DEADLINES = 'host'
 export const RETAIN_MS = 30 * 86_400_000
 /** The roots that one command releases or drops. */
 export const ROOTS_AT_ONCE = 16
+
+type IsDue = (hold: Hold & { subject: string; cid: string }) => boolean
 
 export function tenantDocumentOf(cell: string, tenant: Tenant): TenantDocument {
   const { spaceBytes, usedBytes, roots, retainMs, endsAt } = tenant
@@ -45,6 +48,8 @@ export class Tenants {
   readonly #ledgers = new Map<string, Ledger>()
   /** The bytes that running fetches have added for each tenant. */
   readonly #fetched = new Map<string, number>()
+  /** The operator may have removed the pin of a released root, which must then stop counting. */
+  #mayHaveUnpinned = true
 
   constructor(node: NodeContext, state: CellState) {
     this.#node = node
@@ -116,10 +121,7 @@ export class Tenants {
     if (this.offer.bytesFor() !== undefined && tenants.get(this.#state.tree, cell) !== undefined)
       await this.offer.set(cell, 0)
     const tenant = await this.edit(cell, (edit) => {
-      if (edit.tenant === undefined)
-        throw new CodedError('E_HOST_UNKNOWN', `${cell} is not a tenant`, {
-          hint: '`kairos host ls` lists the tenants',
-        })
+      if (edit.tenant === undefined) throw notTenant(cell)
       const { earliest, latest } = this.#node.clock
       const { roots, endsAt } = edit.tenant
       edit.update({ endsAt: isNow || roots === 0 ? earliest() : (endsAt ?? edit.retain(cell, latest())) })
@@ -134,6 +136,27 @@ export class Tenants {
       await this.#locks.takeOver(cell, reason, () => this.#expire(cell, signal))
     }
     return tenantDocumentOf(cell, tenants.get(this.#state.tree, cell) ?? { ...tenant, roots: 0, usedBytes: 0 })
+  }
+
+  /** Drops the released roots of a tenant now. */
+  async free(cell: string, signal: AbortSignal): Promise<TenantDocument & { freed: { roots: number; bytes: number } }> {
+    await this.#state.read()
+    const before = tenants.get(this.#state.tree, cell)
+    if (before === undefined) throw notTenant(cell)
+    const roots = releasedOf(this.#state.tree, cell)?.count ?? 0
+    await this.#locks.run(cell, signal, (signal) => this.#expire(cell, signal, () => true))
+    const after = tenants.get(this.#state.tree, cell) ?? { ...before, roots: 0, usedBytes: 0 }
+    return {
+      ...tenantDocumentOf(cell, after),
+      freed: { roots, bytes: Math.max(0, before.usedBytes - after.usedBytes) },
+    }
+  }
+
+  /** @param keys - the changed keys of the agreed state; undefined if any may have changed */
+  changed(keys?: readonly string[]): void {
+    const { tree } = this.#state
+    const isRemoval = (key: string): boolean => key.startsWith('pin/') && pinOf(tree, key.slice(4)) === undefined
+    this.#mayHaveUnpinned ||= keys?.some(isRemoval) ?? true
   }
 
   /** Fetches a root, counts it and pins it. @throws {CodedError} E_HOST_FULL, E_HOST_DENIED, and as a fetch */
@@ -182,9 +205,14 @@ export class Tenants {
     await this.offer.settle()
     const now = await this.#timeToDropBy()
     if (!this.#state.isLeader) return
-    for (const [cell, { endsAt, dueAt }] of tenants.entries(this.#state.tree).toArray())
-      if (Math.min(endsAt ?? Infinity, dueAt ?? Infinity) <= now)
-        await this.#locks.run(cell, signal, (signal) => this.#expire(cell, signal))
+    const [{ tree }, mayHaveUnpinned] = [this.#state, this.#mayHaveUnpinned]
+    this.#mayHaveUnpinned = false
+    for (const [cell, { endsAt, dueAt }] of tenants.entries(tree)) {
+      const isUnpinned: IsDue = (hold) => hold.endsAt !== null && !isClaimed(this.#state.tree, cell, hold)
+      const hasUnpinned = mayHaveUnpinned && dueAt !== null && holdsOf(tree, cell).some(isUnpinned)
+      if (hasUnpinned || Math.min(endsAt ?? Infinity, dueAt ?? Infinity) <= now)
+        await this.#locks.run(cell, signal, (signal) => this.#expire(cell, signal, isUnpinned))
+    }
   }
 
   /** Retention times that began while the clock was unconfirmed begin again before anything is dropped by a trusted time. */
@@ -249,15 +277,20 @@ export class Tenants {
     const { spaceBytes, usedBytes } = this.allowed(cell)
     const left = `${humanSize(Math.max(0, spaceBytes - usedBytes))} of ${humanSize(spaceBytes)}`
     const host = this.#node.membership.self.cell
-    return new CodedError('E_HOST_FULL', `${host} has ${left} left for ${cell}, which is not enough`, {
+    const taken = roomTakenText(host, cell, releasedOf(this.#state.tree, cell))
+    return new CodedError('E_HOST_FULL', `${host} has ${left} left for ${cell}, which is not enough${taken}`, {
       hint: `ask its operator for more: \`kairos host allow ${cell} --space SIZE\``,
     })
   }
 
-  /** The caller holds the tenant's lock. `dueAt` moves on last, so a crash in between repeats the recount. */
-  async #expire(cell: string, signal: AbortSignal): Promise<void> {
+  /**
+   * The caller holds the tenant's lock. `dueAt` moves on last, so a crash in between repeats the recount.
+   *
+   * @param goesEarly - chooses the released roots that do not wait for their time
+   */
+  async #expire(cell: string, signal: AbortSignal, goesEarly: IsDue = () => false): Promise<void> {
     const now = await this.#timeToDropBy()
-    while (await this.edit(cell, (edit) => dropDue(edit, now))) signal.throwIfAborted()
+    while (await this.edit(cell, (edit) => dropDue(edit, now, goesEarly))) signal.throwIfAborted()
     const ledger = this.#ledgerOf(cell)
     if (tenants.get(this.#state.tree, cell) === undefined) return ledger.clear()
     const counted = await this.#catchUp(cell, signal)
@@ -287,16 +320,20 @@ export class Tenants {
   }
 }
 
+function notTenant(cell: string): CodedError {
+  return new CodedError('E_HOST_UNKNOWN', `${cell} is not a tenant`, { hint: '`kairos host ls` lists the tenants' })
+}
+
 /** @returns whether more may be due */
-function dropDue(edit: TenantEdit, now: number): boolean {
+function dropDue(edit: TenantEdit, now: number, goesEarly: IsDue): boolean {
   if (edit.tenant === undefined) return false
   const hasEnded = (edit.tenant.endsAt ?? Infinity) <= now
   const due = holdsOf(edit.tree, edit.cell)
-    .filter(({ endsAt }) => hasEnded || (endsAt ?? Infinity) <= now)
+    .filter((hold) => hasEnded || (hold.endsAt !== null && (hold.endsAt <= now || goesEarly(hold))))
     .take(ROOTS_AT_ONCE)
     .toArray()
   for (const { subject, cid } of due) edit.drop(subject, cid)
-  if (due.length > 0) edit.update({ freed: newMark() })
+  if (due.length > 0) edit.update({ freed: newMark(), dueAt: Math.min(now, edit.tenant.dueAt ?? now) })
   else if (hasEnded) edit.tenant = undefined
   return due.length > 0
 }

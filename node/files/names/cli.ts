@@ -6,6 +6,7 @@ import { countArgument, examples, longFlag, type Register } from '../../base/cli
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { counted, humanSize, printable, shellWord, someOf } from '../../base/cli/text.ts'
+import { receivedText } from '../../mesh/shares/index.ts'
 import {
   atArgument,
   contentMeant,
@@ -194,6 +195,10 @@ function registerLs(name: Command, io: Io): void {
           .then((page) => {
             if (page.silent && !io.flags.json)
               io.note(`what ${page.silent.join(', ')} may share is missing, because no answer came`)
+            if (page.partial && !io.flags.json)
+              io.note(
+                `only the first names of ${page.partial.join(', ')} are listed; \`kairos name ls ${page.partial[0]}/START\` lists others`,
+              )
             return page
           })
       if (all === undefined) {
@@ -207,7 +212,8 @@ function registerLs(name: Command, io: Io): void {
       for (let isContinued = false; next !== null; isContinued = true) {
         const document: NameListDocument = await load(next, limit ?? LARGEST_PAGE)
         if (io.flags.json)
-          for (const row of [...document.entries, ...(document.shared ?? [])]) await io.row(row, () => '')
+          for (const row of [...document.entries, ...(document.shared ?? []), ...(document.received?.rows ?? [])])
+            await io.row(row, () => '')
         else await io.write(listText(document, widthOf(io), isContinued))
         next = document.next
       }
@@ -215,7 +221,11 @@ function registerLs(name: Command, io: Io): void {
   examples(command, 'kairos name ls', 'kairos name ls site --all --json')
 }
 
-function listText({ entries, shared = [], names }: NameListDocument, width?: number, isContinued = false): string {
+function listText(
+  { entries, shared = [], received, names }: NameListDocument,
+  width?: number,
+  isContinued = false,
+): string {
   const rows = [
     ...entries,
     ...shared.map((row): NameListDocument['entries'][0] => ({ ...row, ipns: null, follows: null })),
@@ -231,7 +241,8 @@ function listText({ entries, shared = [], names }: NameListDocument, width?: num
     kind ?? '-',
   ])
   const options = { ids: ['CID'], drop: ['IPNS', 'BY', 'KIND', 'TIME'], isContinued }
-  return narrowTable(['NAME', 'CID', 'BY', 'TIME', 'IPNS', 'COPIES', 'VERSIONS', 'SIZE', 'KIND'], rows, width, options)
+  const header = ['NAME', 'CID', 'BY', 'TIME', 'IPNS', 'COPIES', 'VERSIONS', 'SIZE', 'KIND']
+  return narrowTable(header, rows, width, options) + (received ? receivedText(received, width) : '')
 }
 
 /** Prints details for people, apart from the CID that scripts read. */

@@ -23,7 +23,8 @@ export const names = defineFeature({
   eventRights: { name: { action: 'name.read', resource: 'name' } },
   queries: QUERIES,
   peerRoutes: () => import('./peer-routes.ts'),
-  shared: async ({ cellState }) => (await import('./sharing.ts')).listShared(cellState!.tree),
+  shared: async (node) => (await import('./sharing.ts')).listShared(node),
+  offered: async ({ cellState }, cell) => (await import('./sharing.ts')).listOffered(cellState!.tree, cell),
   dht: { ipns: async () => (await import('./ipns/record.ts')).ipnsRecords },
   service: () => import('./service.ts'),
   limits: {

@@ -1,8 +1,9 @@
 // The routes that read names.
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { mayAccess } from '../../base/http/rights.ts'
+import type { Caller } from '../../base/http/caller.ts'
+import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
-import { shareOf } from '../../mesh/shares/index.ts'
+import { shareOf, sharing } from '../../mesh/shares/index.ts'
 import { namesOf, plainName } from '../pins/index.ts'
 import type { CellNames } from './cell-names.ts'
 import { keepText, mayRead, rowOf, visibleTo, type History } from './history.ts'
@@ -65,6 +66,14 @@ export function reading(route: typeof routes, parts: NameParts): Handler[] {
   ]
 }
 
+/** The shared names have rows of their own, and the list already names the cells that are silent. */
+async function listReceivedFiles(node: NodeContext, caller: Caller, signal: AbortSignal) {
+  if (!mayAccess(caller, 'share.read', ALL_RESOURCES)) return undefined
+  const { rows, partial } = await (await node.load(sharing)).list(caller, signal)
+  const files = rows.filter(({ kind }) => kind === 'pin' || kind === 'folder')
+  return files.length === 0 ? undefined : { rows: files, partial, silent: [] }
+}
+
 function listing(route: typeof routes, parts: NameParts): Handler {
   const { node, inCell } = parts
   return serve(route.listNames, async ({ params, caller, signal }) => {
@@ -79,12 +88,18 @@ function listing(route: typeof routes, parts: NameParts): Handler {
     const isShared = ({ name, kind }: (typeof entries)[0]): boolean =>
       kind === 'set' && shareOf(cell.tree, KIND, name) !== undefined
     const asksOthers = next === null && (start?.length ?? 0) <= 64 && caller.refusal?.('name.read') === undefined
-    const { rows, silent } = await sharedBy(node, asksOthers ? undefined : [], signal, start)
+    const asksFiles = asksOthers && !start && node.chain.state.operators.length > 1
+    const [{ rows, silent, partial }, received] = await Promise.all([
+      sharedBy(node, asksOthers ? undefined : [], signal, start),
+      asksFiles ? listReceivedFiles(node, caller, signal) : undefined,
+    ])
     const shared = rows.filter(({ name }) => mayAccess(caller, 'name.read', plainName(name)))
     return {
       entries: await Promise.all(entries.map((row) => (isShared(row) ? withTotal(node, row, signal) : row))),
       ...(shared.length > 0 && { shared }),
       ...(silent.length > 0 && { silent }),
+      ...(partial.length > 0 && { partial }),
+      ...(received && { received }),
       next,
       names: authorsOf(node, [...entries, ...shared]),
     }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { received } from '../../mesh/shares/index.ts'
 import { count, isoTime, lineOfText, names, staleMark } from '../../base/http/shapes.ts'
 import { aboutName, listedVersion, copyTotal, keepParam, versionOutcome } from '../pins/index.ts'
 import { NAME } from './commands.ts'
@@ -53,6 +54,10 @@ export const nameListDocument = z
       .exactOptional()
       .describe('With `sharing`, on the last page: CELL/NAME as other cells tell it'),
     silent: z.array(z.string()).exactOptional().describe('The cells that did not tell what they share'),
+    partial: z.array(z.string()).exactOptional().describe('The cells that may share more names than are listed'),
+    received: received
+      .exactOptional()
+      .describe('With `sharing` and without `start`, on the last page: the files and folders that other cells share'),
     next: z.string().nullable().describe('Pass this as `after` to get the next page; null on the last page'),
     names,
     stale: staleMark,

@@ -106,5 +106,6 @@ export async function sharedBy(
   return {
     rows: asked.flatMap((cell, at) => answers[at]?.map((row) => ({ ...row, name: `${cell}/${row.name}` })) ?? []),
     silent: asked.filter((_, at) => answers[at] === undefined),
+    partial: asked.filter((_, at) => answers[at]?.length === MAX_LISTED),
   }
 }

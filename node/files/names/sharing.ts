@@ -1,11 +1,11 @@
 // A name stays in its cell until it is shared. Its content and its IPNS record have the same audience.
 import { command } from '../../../protocols/shared/advice.ts'
 import { isUnconfirmed, type Tree } from '../../../consensus/cell-state/index.ts'
-import { MESH, mayRead, type Shared } from '../../base/host/audience.ts'
+import { includesCell, MESH, mayRead, type Offer, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { audienceOf, sharesOfKind } from '../../mesh/shares/index.ts'
 import { isWhollyPublic, openingOfMark, publishesAll } from '../pins/index.ts'
-import { agreedNames } from '../pins/index.ts'
+import { agreedNames, newestOfSet, pinHosting, wantedCopies } from '../pins/index.ts'
 import { publications } from './ipns/commands.ts'
 
 export const KIND = 'name'
@@ -21,8 +21,31 @@ export function isRecordOpen(tree: Tree, name: string, cid: string): boolean {
   return audienceOf(tree, KIND, name).includes(MESH[0]!) || isPublic || isWhollyPublic(tree, cid)
 }
 
-export function* listShared(tree: Tree): Generator<Shared> {
-  for (const share of sharesOfKind(tree, KIND)) if (agreedNames.get(tree, share.name) !== undefined) yield share
+const listNameShares = (tree: Tree) => sharesOfKind(tree, KIND).filter(({ name }) => agreedNames.get(tree, name))
+
+export function listOffered(tree: Tree, cell: string): Iterable<Offer> {
+  return listNameShares(tree).flatMap(({ name, audience }) =>
+    includesCell(audience, cell) ? [{ kind: KIND, name }] : [],
+  )
+}
+
+/** A keeper that may no longer read a name must not keep its newest version either. */
+async function endKeepers(
+  node: NodeContext,
+  name: string,
+  cells: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
+  const cid = newestOfSet(node.cellState!.tree, name)
+  const hosts = cid === undefined ? [] : Array.from(wantedCopies(node.cellState!.tree, cid), ({ host }) => host)
+  const end = hosts.filter((host) => cells.includes(host))
+  if (end.length > 0) await (await node.load(pinHosting)).place(cid!, { add: [], end }, signal)
+}
+
+export function* listShared(node: NodeContext): Generator<Shared> {
+  const { tree } = node.cellState!
+  for (const share of listNameShares(tree))
+    yield { ...share, onNarrowed: (cells, signal) => endKeepers(node, share.name, cells, signal) }
   for (const [name, { address, cid }] of publications.entries(tree))
     if (isRecordOpen(tree, name, cid))
       yield { kind: 'ipns', name: address, label: name, audience: MESH, end: command('name unpublish', [name]) }

@@ -96,12 +96,14 @@ async function withTenantsTotals<D extends { cid: string; name: string }>(
   pins: D[],
   signal: AbortSignal,
 ): Promise<D[]> {
-  const cells = new Set(pins.flatMap(({ name }) => /^@([a-z0-9-]+)\//.exec(name)?.[1] ?? []))
+  const tenantOf = ({ name }: D): string | undefined => /^@([a-z0-9-]+)\//.exec(name)?.[1]
+  const cells = new Set(pins.flatMap((pin) => tenantOf(pin) ?? []))
   if (cells.size === 0) return pins
   const { rows } = await (await node.load(pinNames)).sharedBy([...cells], signal)
   return pins.map((pin) => {
     const { total } = rows.find(({ cid, name }) => cid === pin.cid && `@${name}` === pin.name) ?? {}
-    return total === undefined ? pin : { ...pin, total }
+    if (total !== undefined) return { ...pin, total }
+    return tenantOf(pin) === undefined ? pin : { ...pin, uncounted: tenantOf(pin) }
   })
 }
 

@@ -29,3 +29,15 @@ export const copyTotal = z
   .meta({ id: 'CopyTotal' })
 /** All copies of a pin, in its cell and at other operators. */
 export type CopyTotal = z.output<typeof copyTotal>
+
+/** What a host says of a pin that it keeps for a tenant. */
+export const ofTenant = {
+  uncounted: z
+    .string()
+    .exactOptional()
+    .describe('The tenant that has not told its count, so that only the copies of this cell are counted'),
+  released: z
+    .object({ by: z.string(), until: isoTime })
+    .exactOptional()
+    .describe('Present if the pin stays only for the retention time, because its tenant has released it'),
+}

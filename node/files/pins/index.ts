@@ -182,6 +182,8 @@ export {
   copyDocument,
   isoOf,
   copies,
+  holds,
+  holdSchema,
   reportSchema,
   type Report,
 } from './copies/hosted.ts'

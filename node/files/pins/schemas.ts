@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { count, isoTime, lineOfText, names, peer, staleMark } from '../../base/http/shapes.ts'
 import { shareParam } from '../../mesh/shares/index.ts'
-import { cellName, copyTotal, hostedCopy } from './hosted-copies.ts'
+import { cellName, copyTotal, hostedCopy, ofTenant } from './hosted-copies.ts'
 import { parseKeep } from './keep.ts'
 import { PIN_STATUSES } from './queries.ts'
 
@@ -264,6 +264,7 @@ export const pinDocument = z
     created: isoTime,
     bytes: count.nullable().exactOptional().describe('With `sizes`: the size of its blocks; null if no holder told it'),
     total,
+    ...ofTenant,
     names,
     stale: staleMark,
     public: publicMark,
@@ -393,6 +394,7 @@ export const pinStatusDocument = z
     copies: z.array(pinCopy),
     hosts: z.array(hostedCopy).exactOptional().describe('The copies at other operators; absent if there are none'),
     total,
+    ...ofTenant,
     public: publicMark,
     share: shareMark,
     outside: z

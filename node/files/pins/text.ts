@@ -38,16 +38,23 @@ export function pinsText(pins: PinDocument[], header = true, width?: number): st
 function listColumns(pin: PinDocument): string[] {
   return [
     pin.cid,
-    someOf(allNamesOf(pin)) || '-',
+    pin.released ? releasedText(pin.released, 10) : someOf(allNamesOf(pin)) || '-',
     pin.mode,
-    pin.total ? `${pin.total.held} of ${pin.total.planned}` : wantedText(pin),
+    pin.total ? `${pin.total.held} of ${pin.total.planned}` : `${wantedText(pin)}${pin.uncounted ? ' here' : ''}`,
     holdersText(pin),
-    pin.expires ?? 'never',
+    pin.released?.until ?? pin.expires ?? 'never',
     pin.created,
     typeof pin.bytes === 'number' ? humanSize(pin.bytes) : '-',
     metadataText(pin.metadata),
   ]
 }
+
+/** @param chars - how much of the time is shown */
+const releasedText = ({ by, until }: NonNullable<PinDocument['released']>, chars?: number): string =>
+  `released by ${by}, stays until ${until.slice(0, chars)}`
+
+const uncountedText = ({ uncounted }: Pick<PinDocument, 'uncounted'>): string =>
+  uncounted === undefined ? '' : ` in this cell (${uncounted} has not told its count of the other copies)`
 
 export function pinText(pin: PinDocument, width?: number): string {
   return list(
@@ -58,9 +65,9 @@ export function pinText(pin: PinDocument, width?: number): string {
       ['mode', pin.mode],
       ...(pin.share ? [['shared with', pin.share.join(', ')] satisfies [string, string]] : []),
       ...(pin.public ? [['public', 'yes'] satisfies [string, string]] : []),
-      ['copies', pin.total ? totalText(pin.total) : wantedText(pin)],
+      ['copies', pin.total ? totalText(pin.total) : `${wantedText(pin)}${uncountedText(pin)}`],
       ...pin.allocations.map((peer): [string, string] => ['allocated to', pin.names[peer] ?? peer]),
-      ['expires', pin.expires ?? 'never'],
+      ['expires', pin.released ? releasedText(pin.released) : (pin.expires ?? 'never')],
       ...(pin.claims ?? []).map((claim): [string, string] => ['claimed by', claimText(claim)]),
       ['priority', String(pin.priority)],
       ['metadata', metadataText(pin.metadata) || '-'],
@@ -130,14 +137,17 @@ export function statusText(status: PinStatusDocument, now: number, width?: numbe
   const where = status.isOwn ? ', on this node only and not in its cell' : ''
   const open = `${status.share ? `, shared with ${status.share.join(', ')}` : ''}${status.public ? ', public' : ''}`
   const held = status.total ? totalText(status.total) : `${status.pinned} pinned, wanted ${wantedText(status)}`
-  const how = `${name}: ${held}${open}${where}`
+  const how = `${name}: ${held}${uncountedText(status)}${open}${where}`
   const isNarrow = width !== undefined && status.cid.length + how.length > width
   const title = printable(`${isNarrow ? status.cid.slice(0, LEAST_OF_ID) : status.cid}${how}`)
   const copies = status.copies.map((copy) => copyColumns(copy, now))
   const reasons = status.copies.flatMap(({ reason, ...copy }) =>
     reason === null ? [] : lines(`${nameOf(copy)}: ${reasonText(reason)}`, width),
   )
-  const notes = [...(status.hosts ?? []).map((copy) => hostedCopyText(copy, now)), ...outsideLines(status)]
+  const released = status.released
+    ? [`${releasedText(status.released)}; \`kairos host free ${status.released.by}\` frees it now`]
+    : []
+  const notes = [...released, ...(status.hosts ?? []).map((copy) => hostedCopyText(copy, now)), ...outsideLines(status)]
   return `${title}\n${copies.length === 0 ? '' : narrowTable(COPY_HEADER, copies, width, { ids: ['NODE'], drop: ['TRIES', 'PROVEN', 'SINCE'] })}${[...reasons, ...notes.flatMap((line) => lines(line, width))].join('')}`
 }
 

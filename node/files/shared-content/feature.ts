@@ -9,5 +9,6 @@ export const sharedContent = defineFeature<SharedContent>({
   peerRoutes: () => import('./peer-routes.ts'),
   service: () => import('./service.ts'),
   shared: async (node) => (await import('./list.ts')).listSharedContent(node),
+  offered: async (node, cell) => (await import('./list.ts')).listOffered(node, cell),
   onDemand: { paths: ['/api/v1/shared-pins$'] },
 })

@@ -1,9 +1,9 @@
 import { command } from '../../../protocols/shared/advice.ts'
-import { pins, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
-import { MESH, type Shared } from '../../base/host/audience.ts'
+import { pinOf, pins, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
+import { includesCell, MESH, type Offer, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { sharesOfKind } from '../../mesh/shares/index.ts'
-import { grantsOn, namesOfPin, type Grant } from '../pins/index.ts'
+import { claimsOn, grantsOn, namesOfPin, OWNER, VERSIONS, type Grant } from '../pins/index.ts'
 
 const OF_MESH: Shared = { kind: 'chain', name: 'members, T_sync, epochs and motions', audience: MESH, end: null }
 
@@ -13,6 +13,21 @@ export function* listSharedContent({ cellState, clock }: NodeContext): Generator
   yield OF_MESH
   yield* sharesOfKind(tree, 'tenant')
   for (const pin of pins(tree)) for (const grant of grantsOn(tree, pin, clock.latest())) yield* rowsOf(tree, pin, grant)
+}
+
+/** Lists the pins that are shared with a cell. */
+export function* listOffered({ cellState, clock }: NodeContext, cell: string): Generator<Offer> {
+  const { tree } = cellState!
+  for (const { name, audience } of sharesOfKind(tree, 'pin')) {
+    const pin = includesCell(audience, cell) ? pinOf(tree, name) : undefined
+    if (pin === undefined || !grantsOn(tree, pin, clock.latest()).some(({ reason }) => reason === 'pin')) continue
+    const { fileName, added = {} } = namesOfPin(tree, pin)
+    // Content that is also kept for something else may have its name from there, and that name is private.
+    const isPlain =
+      Object.keys(added).length <= 1 && claimsOn(tree, pin).every(({ by }) => by === OWNER || by === VERSIONS)
+    const label = isPlain && (pin.name || fileName)
+    yield { kind: 'pin', name, ...(label && { label }) }
+  }
 }
 
 function rowsOf(tree: Tree, pin: AgreedPin, { reason, audience }: Grant): Shared[] {

@@ -1,7 +1,9 @@
+import { createClient } from '../../base/cli/client.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
-import { examples, type Register } from '../../base/cli/program.ts'
+import { defaultVerb, examples, longFlag, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable } from '../../base/cli/text.ts'
+import { receivedText } from './received-text.ts'
 import { confirmShares, endShare, listShares, shareAll, type ShareRow } from './routes.ts'
 
 const HEADER = ['KIND', 'NAME', 'WITH', 'ENDS BY']
@@ -16,19 +18,21 @@ export const register: Register = (program, io) => {
     .command('share')
     .description('list and end shares with other cells; the flag --share of other commands creates them')
   examples(share, 'kairos add -r survey --share beta', 'kairos share ls', 'kairos share rm pin survey')
-  routeVerb(share, io, listShares, {
-    name: 'ls',
-    isDefault: true,
-    isTable: true,
-    examples: ['kairos share ls --json'],
-    text: ({ shares }, width) => {
-      const rows = shares.map((one) => [one.kind, nameOf(one), readersOf(one), printable(one.end ?? '-')])
-      return narrowTable(HEADER, rows, width, { drop: ['ENDS BY'] })
-    },
-  })
+  const ls = longFlag(defaultVerb(share, 'ls'), io)
+    .description('list everything that leaves this cell, and what other cells share with it')
+    .action(async () => {
+      const document = await createClient(io).ask(listShares, { received: true })
+      await io.document(document, (width) => {
+        const rows = document.shares.map((one) => [one.kind, nameOf(one), readersOf(one), printable(one.end ?? '-')])
+        const own = narrowTable(HEADER, rows, width, { drop: ['ENDS BY'] })
+        return own + (document.received ? receivedText(document.received, width) : '')
+      })
+    })
+  examples(ls, 'kairos share ls --json')
   routeVerb(share, io, endShare, {
     arguments: ['kind', 'name'],
-    examples: ['kairos share rm pin survey', 'kairos share rm all'],
+    flags: { from: { value: 'cells' } },
+    examples: ['kairos share rm pin survey', 'kairos share rm name survey --from beta', 'kairos share rm all'],
     text: ({ ended }) =>
       ended
         .map(

@@ -11,6 +11,9 @@ export {
   sharesOfKind,
   type Share,
 } from './commands.ts'
+export { sharing } from './feature.ts'
+export { received } from './routes.ts'
+export { receivedText } from './received-text.ts'
 export { shareParam, shareRights } from './params.ts'
 export { parseAudience, setShare } from './set-share.ts'
 export { confirmCells, confirmOpenings } from './restored.ts'

@@ -28,3 +28,42 @@ export const setAudience = definePeerRoute({
   params: z.strictObject({ kind, name, audience: cells }),
   answers: { document: z.null() },
 })
+
+export const MAX_OFFERS = 1024
+
+const offerList = z.object({
+  offers: z
+    .array(
+      z.object({
+        kind: z.string().regex(/^[a-z]{1,16}$/),
+        name: z.string().regex(/^[\x21-\x7e]{1,239}$/),
+        label: z.string().max(256).exactOptional(),
+        isWritable: z.literal(true).exactOptional(),
+      }),
+    )
+    .max(MAX_OFFERS),
+  isPartial: z.boolean(),
+})
+export type OfferList = z.output<typeof offerList>
+
+const MAX_LIST_BYTES = 1_572_864
+
+export const listOffers = definePeerRoute({
+  name: 'shares/offers',
+  from: 'full nodes',
+  isRepeatable: true,
+  summary: 'Lists the first things that this cell shares with the caller’s cell.',
+  params: z.strictObject({}),
+  maxAnswerBytes: MAX_LIST_BYTES,
+  answers: { document: offerList },
+})
+
+export const tellOffers = definePeerRoute({
+  name: 'shares/tell',
+  from: 'full nodes',
+  atOnce: 1,
+  summary: 'Tells this node what the caller’s cell shares with its cell now.',
+  params: z.strictObject(offerList.shape),
+  maxBytes: MAX_LIST_BYTES,
+  answers: { document: z.null() },
+})

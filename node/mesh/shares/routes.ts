@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { commandShape } from '../../base/host/findings.ts'
 import { defineRoute } from '../../base/http/route.ts'
-import { nothing } from '../../base/http/shapes.ts'
+import { MAX_CELLS } from './commands.ts'
 import { shareParam } from './params.ts'
 
 const shareRow = z
@@ -20,6 +20,28 @@ const shareRow = z
   .meta({ id: 'ShareRow' })
 export type ShareRow = z.output<typeof shareRow>
 
+const receivedRow = z
+  .object({
+    cell: z.string().describe('The cell that shares it'),
+    kind: z.string(),
+    name: z.string(),
+    label: z.string().nullable().describe('Another name, such as that of a file or a folder'),
+    read: z.string().nullable().describe('The command that reads it'),
+    reading: commandShape.nullable().describe('The same command, as its verb and arguments'),
+    isWritable: z.literal(true).exactOptional().describe('A node of this cell may change it too'),
+  })
+  .meta({ id: 'ReceivedRow' })
+export type ReceivedRow = z.output<typeof receivedRow>
+
+export const received = z
+  .object({
+    rows: z.array(receivedRow),
+    silent: z.array(z.string()).describe('The cells that did not answer'),
+    partial: z.array(z.string()).describe('The cells that share more than is listed'),
+  })
+  .meta({ id: 'ReceivedShares' })
+export type Received = z.output<typeof received>
+
 export const listShares = defineRoute({
   method: 'GET',
   path: '/api/v1/shares',
@@ -27,8 +49,10 @@ export const listShares = defineRoute({
   action: 'share.read',
   peers: { from: 'cell' },
   summary: 'Lists everything that leaves this cell, and who may read it.',
-  params: nothing,
-  answers: { document: z.object({ shares: z.array(shareRow) }) },
+  params: z.strictObject({
+    received: z.boolean().exactOptional().describe('Also ask the other operators what they share with this cell'),
+  }),
+  answers: { document: z.object({ shares: z.array(shareRow), received: received.exactOptional() }) },
 })
 
 export const endShare = defineRoute({
@@ -38,10 +62,16 @@ export const endShare = defineRoute({
   action: 'share.write',
   peers: { from: 'cell', isRepeatable: true },
   subject: ['kind', 'name'],
-  summary: 'Ends a share. Other cells keep what they have already got.',
+  summary: 'Ends a share, or takes cells out of its audience. Other cells keep what they have already got.',
   params: z.strictObject({
     kind: z.string().min(1).max(16).describe('The kind, as `share ls` shows it'),
     name: z.string().min(1).max(256).exactOptional().describe('The name or the CID'),
+    from: z
+      .array(z.string().min(1).max(64))
+      .min(1)
+      .max(MAX_CELLS)
+      .exactOptional()
+      .describe('End it only for these cells'),
   }),
   answers: { document: z.object({ ended: z.array(shareRow) }) },
 })

@@ -1,6 +1,7 @@
 import { isUnconfirmed, OTHER_CELLS, type Opening } from '../../../consensus/cell-state/index.ts'
 import { command, formatCommand, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
 import { MESH, PRIVATE, type Shared } from '../../base/host/audience.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
@@ -13,16 +14,43 @@ import { serve } from '../../base/http/serve.ts'
 import { listAllOpenings } from '../cell/index.ts'
 import { recordShare } from './any-role.ts'
 import { ALL, audienceOf, sharesOfKind } from './commands.ts'
-import { readAudiences, setAudience } from './peer-routes.ts'
+import { Inbox } from './inbox.ts'
+import { narrow } from './narrow.ts'
+import { offersTo, tellPartners } from './offers.ts'
+import { listOffers, readAudiences, setAudience, tellOffers } from './peer-routes.ts'
 import { confirmCells, confirmOpenings } from './restored.ts'
-import { confirmShares, endShare, listShares, shareAll, type ShareRow } from './routes.ts'
+import { confirmShares, endShare, listShares, shareAll, type Received, type ShareRow } from './routes.ts'
 import { parseAudience, setShare } from './set-share.ts'
 
-export function create(node: NodeContext): RunningFeature {
+/** An honest cell tells its list at most once a second, and seldom that often. */
+const TELLINGS = { burst: 30, ratePerSecond: 0.1 }
+
+export function create(node: NodeContext): RunningFeature<Pick<Inbox, 'list'>> {
+  const inbox = new Inbox(node)
+  const tellings = new TokenBuckets(1024)
+  let stopTelling: (() => Promise<void>) | undefined
   return {
+    async start() {
+      await inbox.start()
+      stopTelling = tellPartners(node)
+    },
+    stop: async () => stopTelling?.(),
+    provides: inbox,
+    status: () => inbox.status(),
     handlers: [
-      serve(listShares, async () => ({ shares: (await listShared(node)).map(rowOf) })),
-      serve(endShare, async ({ params }) => ({ ended: (await end(node, params)).map(rowOf) })),
+      serve(listShares, async ({ params, caller, signal }) => {
+        const shared = await listShared(node)
+        if (params.received !== true) return { shares: shared.map(rowOf) }
+        const received = await inbox.list(caller, signal)
+        return { shares: [...shared, ...listWrittenElsewhere(received, shared)].map(rowOf), received }
+      }),
+      serve(endShare, async ({ params, signal }) => ({ ended: (await end(node, params, signal)).map(rowOf) })),
+      servePeer(listOffers, (_call, { cell }) => offersTo(node, cell)),
+      servePeer(tellOffers, async ({ params, signal }, { cell }) => {
+        const isPartner = cell !== node.membership.self.cell && node.membership.verifier.isOperator(cell)
+        if (isPartner && tellings.take(cell, TELLINGS, performance.now())) await inbox.hear(cell, params, signal)
+        return null
+      }),
       serve(confirmShares, async ({ params }) => ({ confirmed: (await confirm(node, params)).map(rowOf) })),
       serve(shareAll, async ({ params: { share = MESH } }) => {
         const audience = parseAudience(node.membership, share)
@@ -121,6 +149,18 @@ async function listShared(node: NodeContext): Promise<Listed[]> {
   return [...sharesOfKind(node.cellState!.tree, ALL.kind), ...open, ...waiting]
 }
 
+/** Other devices of this cell may write to a folder whose home is elsewhere. Only its home knows of them all. */
+function listWrittenElsewhere({ rows }: Received, listed: readonly Shared[]): Shared[] {
+  const isListed = ({ kind, name }: Received['rows'][0]): boolean =>
+    listed.some((one) => one.kind === kind && one.name === name)
+  return rows
+    .filter((row) => row.kind === 'folder' && row.isWritable && !isListed(row))
+    .map(({ kind, name, cell }) => {
+      const label = name.slice(0, 12)
+      return { kind, name, label, audience: [cell], end: command('folder rm', [label], { on: 'nodes' }) }
+    })
+}
+
 function rowOf({ kind, name, label, audience, end, isUnconfirmed: waits }: Listed): ShareRow {
   const ending = end === undefined ? command('share rm', kind === ALL.kind ? [kind] : [kind, name]) : end
   return {
@@ -134,7 +174,11 @@ function rowOf({ kind, name, label, audience, end, isUnconfirmed: waits }: Liste
   }
 }
 
-async function end(node: NodeContext, { kind, name = ALL.name }: ParamsOf<typeof endShare>): Promise<Shared[]> {
+async function end(
+  node: NodeContext,
+  { kind, name = ALL.name, from }: ParamsOf<typeof endShare>,
+  signal: AbortSignal,
+): Promise<Shared[]> {
   const all = await listShared(node)
   const meant = all.filter((one) => one.kind === kind && [one.name, one.label].includes(name))
   const what = name === ALL.name ? kind : `the ${kind} ${name}`
@@ -145,6 +189,7 @@ async function end(node: NodeContext, { kind, name = ALL.name }: ParamsOf<typeof
       hint: instead ? `did you mean \`${instead}\`?` : 'give the kind and the name as `kairos share ls` shows them',
     })
   }
+  if (from !== undefined) return narrow(node, { meant, all, what, from }, signal)
   const ended = meant.filter((one) => one.end === undefined)
   for (const one of ended) await setShare(node.cellState!, { kind, name: one.name, audience: PRIVATE })
   const left = meant.find((one) => one.end !== undefined)

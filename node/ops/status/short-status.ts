@@ -61,6 +61,7 @@ export function formatShortStatus(
     ...(status.overview === undefined ? [] : labelled('T_global', describeMeshSync(status.overview))),
     ...(status.pins === null || status.role === 'witness' ? [] : labelled('Pins', describePins(status.pins))),
     ...(status.waiting ?? []).flatMap((one) => labelled(...describeWaiting(one))),
+    ...(status.lines ?? []).flatMap(({ label, text }) => (label === 'new' ? labelled('New', text) : [])),
     ...status.warnings.filter((text) => !status.caveats?.includes(text)).flatMap((text) => labelled('Note', text)),
   ]
   const verdict = formatVerdict(status, view.health, width).map((line) => forThisNode(io, line))

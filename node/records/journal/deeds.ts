@@ -71,6 +71,7 @@ export const DEEDS: Readonly<Record<string, string>> = {
   'glyphs/add-included': 'Adding the included glyphs',
   'hosting/allow': 'Letting another cell keep content here',
   'hosting/offer': 'Offering room to the other operators',
+  'hosting/free': 'Freeing the released copies of a cell',
   'hosting/rm': 'Ending the hosting of a cell',
   'https/renew': 'Renewing the certificates for HTTPS',
   'https/setup': 'Setting up HTTPS',

@@ -105,6 +105,7 @@ const EVENTS = {
     epoch,
   ],
   'gate closed': ({ what, epoch, reason }) => ['The gate of {0} was closed in epoch {1}: {2}', what, epoch, reason],
+  share: ({ cell, name, label }) => ['{0} now shares {1} with this cell', cell, label ?? name],
   'journal.conflict': ({ name }) => ['The journal of {0} contradicts this node’s copy of it', name],
   'journal.gap': () => ['The node had ended without stopping properly'],
   'journal.lost': () => ['The journal lost its newest entries'],

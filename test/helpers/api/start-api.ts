@@ -136,6 +136,8 @@ async function featuresOf(
       names: { load: async () => undefined, versionOf: () => undefined },
       useNetwork: () => undefined,
       member: () => undefined,
+      former: { list: () => [], has: () => false },
+      admitted: { mustReconnect: () => false },
       verifier: { signersOf: () => [], isCutOff: () => false },
       ...listeners,
     },

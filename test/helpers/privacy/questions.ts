@@ -80,8 +80,11 @@ export const ROUTES: Record<string, Question<object>> = {
   })),
   'folders/read': ofFolder(() => ({ list: HASH, path: 'letter.txt', hash: HASH, offset: 0 })),
   'departures/operator': plain,
+  'shares/offers': plain,
+  'shares/tell': () => [{ offers: [], isPartial: false }],
   'verify/hosted': { about: (cid) => [{ cid: `${cid}` }] },
   'hosting/allowance': plain,
+  'hosting/released': plain,
   'hosting/find': () => [{ key: zeros(32) }],
   'hosting/hold': { about: (cid) => [{ subject: `${cid}`, roots: [`${cid}`], head: null }], isSlow: true },
   'hosting/prove': {

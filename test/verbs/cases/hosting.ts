@@ -13,6 +13,7 @@ async function otherCell(s: Scene): Promise<string> {
 
 export const CASES: Cases = {
   'host allow': { args: async (s) => [await otherCell(s), '--space', '1GiB'], says: /may keep 1/, has: 'spaceBytes' },
+  'host free': { args: async (s) => [await otherCell(s)], says: /nothing that .* has released/, has: 'freed' },
   'host ls': { says: /no tenants and no hosts/, has: 'guests' },
   'host rm': { args: async (s) => [await otherCell(s)], says: /no longer hosted/, has: 'ends' },
 }

@@ -42,6 +42,8 @@ declare module '../../../base/host/events.ts' {
       was?: string | null | undefined
       ipns?: string | undefined
     }
+    /** Another cell has begun to share something with this one. */
+    share: { cell: string; kind: string; name: string; label: string | null }
     folder: { id: string; state: string }
     /** It comes once in each report period, whether or not anything has changed. */
     coherence: CoherencePoint

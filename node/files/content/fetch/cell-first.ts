@@ -14,6 +14,8 @@ export interface SearchPorts {
   circleOf(peer: PeerId): 'cell' | 'mesh' | undefined
   /** Dials possible holders that the DHT does not name, because it knows only what is shared with the mesh. */
   dialHolders(isThorough: boolean): void
+  /** How long a reader of this root still waits when every connected peer has refused it. Without this, it waits to the end. */
+  patienceMs?(root: CID): number
 }
 
 type Presence = CustomEvent<{ sender: PeerId; cid: CID; has: boolean }>
@@ -35,6 +37,10 @@ interface Search {
   answered: PromiseWithResolvers<void>
   widened: PromiseWithResolvers<void>
   isWide: boolean
+  isRepeated: boolean
+  sinceMs: number
+  /** The peers that have said that they lack the block. They say the same of a block that is private. */
+  refusers: Set<string>
 }
 
 const keyOf = ({ multihash }: CID): string => toString(multihash.bytes, 'base64')
@@ -56,8 +62,10 @@ export class CellFirst {
       },
     }
     wants.addEventListener('presence', ({ detail: { sender, cid, has } }) => {
-      for (const { unanswered, answered } of has ? [] : (this.#searches.get(keyOf(cid)) ?? []))
+      for (const { unanswered, answered, refusers } of has ? [] : (this.#searches.get(keyOf(cid)) ?? [])) {
+        refusers.add(sender.toString())
         if (unanswered.delete(sender.toString()) && unanswered.size === 0) answered.resolve()
+      }
     })
   }
 
@@ -65,6 +73,20 @@ export class CellFirst {
   inOrder(peers: PeerId[]): PeerId[] {
     const { cell = [], mesh = [] } = Object.groupBy(peers, (peer) => this.#ports.circleOf(peer) ?? 'none')
     return [...cell, ...mesh]
+  }
+
+  /** Whether every connected peer has refused the block in a running round. */
+  isRefused(cid: CID, counts: (round: Pick<Search, 'isRepeated' | 'sinceMs'>) => boolean = () => true): boolean {
+    if (this.#ports.patienceMs === undefined) return false
+    const asked = this.inOrder([...this.#wants.peers.keys()]).map(String)
+    const rounds = [...(this.#searches.get(keyOf(cid)) ?? [])].filter((round) => round.isWide && counts(round))
+    return rounds.some(({ refusers }) => asked.every((peer) => refusers.has(peer)))
+  }
+
+  /** Whether a reader that has waited since this time should give up. A share may have been a moment late for the first round. */
+  isHopeless(cid: CID, root: CID, sinceMs: number): boolean {
+    const isRefused = this.isRefused(cid, (round) => round.isRepeated && round.sinceMs >= sinceMs)
+    return isRefused && performance.now() - sinceMs >= this.#ports.patienceMs!(root)
   }
 
   /** Resolves when other cells may hear of the block. */
@@ -86,6 +108,9 @@ export class CellFirst {
       answered: Promise.withResolvers(),
       widened: Promise.withResolvers(),
       isWide: false,
+      isRepeated,
+      sinceMs: performance.now(),
+      refusers: new Set(),
     }
     const searches = this.#searches.get(key) ?? new Set()
     this.#searches.set(key, searches.add(search))

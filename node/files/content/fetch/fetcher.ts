@@ -15,7 +15,7 @@ import type { BlockStore } from '../blocks/index.ts'
 import { isDiskError, isOutOfRoom } from '../blocks/refusals.ts'
 import { Cancels } from './cancels.ts'
 import type { CellFirst } from './cell-first.ts'
-import { ASK_CHECK_MS, BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS } from '../constants.ts'
+import { ASK_CHECK_MS, BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS, REFUSAL_CHECK_MS } from '../constants.ts'
 import type { GetBlock, StoredRun } from '../dag.ts'
 import { FetchError, type FetchProblem } from './fetch-problem.ts'
 import { Holders, type HolderFacts } from './holders.ts'
@@ -50,6 +50,8 @@ export interface FetchOptions {
   maySearch?: () => boolean
   /** Gives a block up sooner than a search would. The time in which a holder is sending does not count. */
   silenceMs?: number
+  /** Until a first block has come, gives up as soon as all peers have refused one, because a person is waiting. */
+  isImpatient?: boolean
   /** The time in which a run must arrive, instead of the usual one. */
   runMs?: number
   /** Called when something holds up a block, and again whenever the cause changes. */
@@ -121,9 +123,11 @@ export class Fetcher {
       } while (this.#runs.has(key))
       const fetch = (until: AbortSignal): Promise<Fetched> =>
         this.#fetches.run(key + suffix, until, (shared) => this.#remote(cid, operation, shared))
-      const fetched = await (options.silenceMs === undefined
-        ? fetch(signal)
-        : this.#unlessSilent(cid, operation, options.silenceMs, signal, fetch))
+      const fetched = await (options.silenceMs !== undefined
+        ? this.#unlessSilent(cid, operation, options.silenceMs, signal, fetch)
+        : options.isImpatient === true && !operation.hasFetched
+          ? this.#unlessRefused(cid, operation, signal, fetch)
+          : fetch(signal))
       if (fetched.refusal !== undefined && options.isReadOnly !== true) throw fetched.refusal
       const bytes = handOver(cid, fetched.bytes, options)
       if (fetched.storedBy === operation) operation.stored.add(bytes)
@@ -178,6 +182,25 @@ export class Fetcher {
     } finally {
       clearTimeout(timer)
       this.#busy.off(keyOf(cid.bytes), onBusy)
+    }
+  }
+
+  async #unlessRefused(
+    cid: CID,
+    operation: Operation,
+    signal: AbortSignal,
+    fetch: (signal: AbortSignal) => Promise<Fetched>,
+  ): Promise<Fetched> {
+    const [refused, sinceMs] = [new AbortController(), performance.now()]
+    const look = (): void => {
+      if (!operation.hasFetched && this.#init.cellFirst.isHopeless(cid, operation.root!, sinceMs))
+        refused.abort(this.#notFound(cid, operation, 'at once'))
+    }
+    const timer = setInterval(look, REFUSAL_CHECK_MS)
+    try {
+      return await fetch(anySignal([signal, refused.signal]))
+    } finally {
+      clearInterval(timer)
     }
   }
 
@@ -256,9 +279,10 @@ export class Fetcher {
     }
   }
 
-  #notFound(cid: CID, operation: Operation, afterMs = this.#timeoutMs): FetchError {
+  #notFound(cid: CID, operation: Operation, afterMs: number | 'at once' = this.#timeoutMs): FetchError {
     const absence = this.#init.describeAbsence?.(operation.root ?? cid)
-    const message = `nobody sent ${cid} within ${afterMs / 1000} s${absence === undefined ? '' : `: ${absence}`}`
+    const fact = afterMs === 'at once' ? `nobody offers ${cid}` : `nobody sent ${cid} within ${afterMs / 1000} s`
+    const message = `${fact}${absence === undefined ? '' : `: ${absence}`}`
     const problem = operation.problemOf(cid) ?? operation.problem(cid, 'no_providers', message)
     const hint = `${this.#asked()}; check the CID, or connect a holder with \`kairos peer connect\``
     return new FetchError(message, problem, hint)
@@ -291,6 +315,10 @@ class Operation {
     this.runMs = options.runMs
     this.maySearch = options.maySearch
     this.holders = new Holders(facts, options.holders)
+  }
+
+  get hasFetched(): boolean {
+    return this.#lastBlockMs !== undefined
   }
 
   fetched(): void {

@@ -5,7 +5,7 @@ import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { collect } from '../blocks/collect.ts'
 import type { Cancels } from './cancels.ts'
 import type { CellFirst } from './cell-first.ts'
-import { REASK_MS } from '../constants.ts'
+import { ASK_CHECK_MS, REASK_MS } from '../constants.ts'
 
 /**
  * Gets a block over bitswap from whoever has it: asks the own cell, and then other cells and the holders that the DHT
@@ -25,7 +25,10 @@ export async function searchBlock(
     }
     let refused: Uint8Array | undefined
     const onRefused = (bytes: Uint8Array): void => void (refused = bytes)
-    const round = AbortSignal.timeout(roundMs)
+    // The first round ends early if everybody has refused, so that a reader soon has a second answer.
+    const cut = new AbortController()
+    const look = (): unknown => roundMs === REASK_MS && cellFirst.isRefused(cid) && cut.abort()
+    const [round, looking] = [anySignal([AbortSignal.timeout(roundMs), cut.signal]), setTimeout(look, ASK_CHECK_MS)]
     const end = cellFirst.begin(cid, roundMs > REASK_MS)
     try {
       const options = { signal: anySignal([signal, round]), onProgress, onRefused }
@@ -42,6 +45,8 @@ export async function searchBlock(
       if (round.aborted) continue
       if (refused === undefined) throw error
       return { bytes: refused, sender, refusal: error }
+    } finally {
+      clearTimeout(looking)
     }
   }
 }

@@ -10,14 +10,15 @@ export function* listSharedFolders({ cellState, membership }: NodeContext): Gene
   const { tree } = cellState!
   for (const [id, { hosts, isRemoved }] of folders.entries(tree)) {
     if (isRemoved) continue
-    const devices = Object.values(folderRoles.get(tree, id) ?? {}).flatMap((peers) =>
-      peers.map((one) => membership.recall(one)),
-    )
+    const devices = Object.values(folderRoles.get(tree, id) ?? {}).flat()
     const label = id.slice(0, 12)
     const row = { name: id, label }
-    for (const one of new Set(devices))
-      if (one !== undefined && one.cell !== membership.self.cell)
-        yield { ...row, kind: 'folder', audience: [one.cell], end: command('folder unshare', [label, one.peerId]) }
+    for (const peerId of new Set(devices)) {
+      // A device of another cell may not have connected since this node's start.
+      const cell = membership.recall(peerId)?.cell ?? membership.verifier.findCell(peerId)
+      if (cell !== undefined && cell !== membership.self.cell)
+        yield { ...row, kind: 'folder', audience: [cell], end: command('folder unshare', [label, peerId]) }
+    }
     const audience = joinAudiences(hosts.flatMap(({ host }) => (isHeldBack(tree, subjectOf(id), host) ? [] : host)))
     if (audience.length > 0)
       yield { ...row, kind: 'copy', audience, end: command('folder hosts', [label, '--with', '']) }

@@ -13,5 +13,8 @@ export const folderMembers: Feature<Invitations> = defineFeature<Invitations>({
   onDemand: { paths: [], isNeeded: (node) => hasStoredState(node, STORE) },
   inviteToFolder: async (node, ...given) => (await node.load(folderMembers)).invite(...given),
   onPartnerGone: async (...gone) => (await import('./former-partners.ts')).endFoldersWith(...gone),
+  shared: async (node) => (await import('./partner-folders.ts')).listFoldersElsewhere(node),
+  offered: async (node, cell) => (await import('./partner-folders.ts')).listFoldersFor(node, cell),
+  labelOffers: async (...given) => (await import('./partner-folders.ts')).labelFolders(...given),
   onRemoved: async (node, peerId) => (await import('./removed.ts')).takeOffFolders(node, peerId),
 })

@@ -94,14 +94,11 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
 
 function tellOfSharing(io: Io, { shared, hosts = [], pinName, ...flags }: Job): void {
   const allow = `kairos host allow ${shared?.cell} --space SIZE`
-  for (const { host, state } of hosts)
+  for (const { host, state, message } of hosts) {
     if (state === 'refused' || state === 'full')
       warn(io, `${host} has no copy of this version. It gets one when its operator runs \`${allow}\`.`)
-  if (hosts.some(({ state }) => state === 'full') && flags.versions.some(([, { number = 1 }]) => number > 1))
-    warn(
-      io,
-      `Earlier versions take space there until their retention ends. \`kairos du ${shared?.cell}\` shows them to that operator.`,
-    )
+    if (state === 'full') warn(io, printable(`${message}.`))
+  }
   const readers = [...new Set([flags.share ?? [], flags.with ?? []].flat())].filter((word) => word !== 'none')
   if (readers.length === 0) return
   if (shared?.isReadable === false)

@@ -42,7 +42,7 @@ const OWNERS: Readonly<Record<string, (id: string) => Owner>> = {
   host: (id) => ({
     what: `the hosted copy of the cell ${id.split('/')[0]}`,
     action: 'host.write',
-    instead: '`kairos host rm` ends the hosting',
+    instead: '`kairos host free` frees what that cell has released, and `kairos host rm` ends the hosting',
     cost: 'that cell has lost its copy here',
   }),
   model: (id) => ({

@@ -4,6 +4,7 @@ import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { bad, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
+import { releaseOf } from '../copies/hosted.ts'
 import type { PinCell } from '../ports.ts'
 import { featureClaims, ownerOf, type ClaimChange } from './owners.ts'
 
@@ -43,7 +44,8 @@ export class Removals {
     const at = Math.floor(this.#init.now())
     const removals = changes.flatMap(([cid, before, after]) =>
       [...featureClaims(after === undefined ? before : undefined)]
-        .filter(([by]) => ownerOf(by).cost !== undefined)
+        // A tenant loses nothing with a copy that it has released.
+        .filter(([by]) => ownerOf(by).cost !== undefined && releaseOf(this.#init.cell.tree, cid, by) === undefined)
         .map(([by, { expires = Infinity }]) => ({
           cid,
           by: by.slice(0, 256),

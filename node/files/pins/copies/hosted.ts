@@ -28,6 +28,20 @@ const copySchema = z.strictObject({ isWanted: z.boolean(), created: count, repor
 /** The copies of this cell at its hosts. The key is `SUBJECT/HOST`. */
 export const copies = defineFeatureMap('host-copies', copySchema, { maxKeys: 65_536, maxBytes: 33_554_432 })
 
+/** `endsAt` is null until the tenant releases the root. */
+export const holdSchema = z.strictObject({ endsAt: count.nullable() })
+
+/** The roots that this cell keeps for its tenants. The key is `CELL/SUBJECT/CID`. */
+export const holds = defineFeatureMap('host-holds', holdSchema, { maxKeys: 131_072, maxBytes: 33_554_432 })
+
+/** If a claim is that of a tenant which has released the pin, this tells until when the pin stays. */
+export function releaseOf(tree: Tree, cid: string, claim: string): { by: string; until: string } | undefined {
+  if (!claim.startsWith('host:')) return undefined
+  const [by, folder] = claim.slice('host:'.length).split('/') as [string, string?]
+  const { endsAt = null } = holds.get(tree, `${by}/${folder === undefined ? cid : `folder:${folder}`}/${cid}`) ?? {}
+  return endsAt === null ? undefined : { by, until: isoOf(endsAt) }
+}
+
 export interface CopyRow extends Report {
   subject: string
   host: string

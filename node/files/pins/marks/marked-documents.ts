@@ -1,7 +1,9 @@
-import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { pinOf, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { joinAudiences } from '../../../base/host/audience.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { shares } from '../../../mesh/shares/index.ts'
+import { claimsOn } from '../claims/claims-on.ts'
+import { holds, releaseOf } from '../copies/hosted.ts'
 import { grantsOn } from './grants.ts'
 import type { OutsideReport } from './mark-commands.ts'
 import { isPublicPin, outsideMarkOf } from './public-marks.ts'
@@ -16,7 +18,22 @@ export function markedPin<D extends PinDocument | PinStatusDocument>({ cellState
   const share = joinAudiences(
     ...grants.flatMap(({ reason, audience }) => (reason === 'pin' || reason === 'name' ? [audience] : [])),
   )
-  return { ...pin, ...(isPublicPin(tree, pin.cid) && { public: true }), ...(share.length > 0 && { share }) }
+  const released = holds.use(tree).keys === 0 ? undefined : findRelease(tree, pin.cid)
+  return {
+    ...pin,
+    ...(isPublicPin(tree, pin.cid) && { public: true }),
+    ...(share.length > 0 && { share }),
+    ...(released && { released }),
+  }
+}
+
+/** Returns the release that ends last, unless something else keeps the pin too. */
+function findRelease(tree: Tree, cid: string): PinDocument['released'] {
+  const pin = pinOf(tree, cid)
+  const releases = (pin === undefined ? [] : claimsOn(tree, pin)).map(({ by }) => releaseOf(tree, cid, by))
+  return releases.every((one) => one !== undefined)
+    ? releases.sort((a, b) => (a.until < b.until ? 1 : -1))[0]
+    : undefined
 }
 
 /** Adds what the fetching node has reported about its sources. A failure there is why the copies are missing. */

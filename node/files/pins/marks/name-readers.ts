@@ -59,8 +59,7 @@ export function writeFirstVersions(draft: Draft, name: string, firsts: ReadonlyM
 export function readersOfVersion(tree: Tree, name: string, cid: string, number = 0): Audience {
   const audience = shareOf(tree, 'name', name)?.audience ?? PRIVATE
   if (audience.length === 0 || newestOfSet(tree, name) === cid) return audience
-  const since = [...firstVersions(tree, name)].filter(
-    ([cell, first]) => first <= number && includesCell(audience, cell),
-  )
-  return joinAudiences(since.map(([cell]) => cell))
+  const since = [...firstVersions(tree, name)].flatMap(([cell, first]) => (first <= number ? cell : []))
+  // The cells that are left of an audience of `mesh` keep their versions.
+  return since.includes('mesh') ? audience : joinAudiences(since.filter((cell) => includesCell(audience, cell)))
 }

@@ -73,6 +73,8 @@ export const deJournal = {
   '{0} refused this node: {1}': '{0} hat diesen Knoten abgewiesen: {1}',
   'This node refused {0}: {1}': 'Dieser Knoten hat {0} abgewiesen: {1}',
   '{0} keeps losing contact, and is in quarantine': '{0} verliert immer wieder den Kontakt und ist in Quarantäne',
+  '{0} now shares {1} with this cell': '{0} teilt jetzt {1} mit dieser Zelle',
+  'Freeing the released copies of a cell': 'Freigeben der aufgegebenen Kopien einer Zelle',
   'The quarantine of {0} ended': 'Die Quarantäne von {0} ist zu Ende',
   'Copies of pins were moved: {0}': 'Kopien von Pins wurden verlegt: {0}',
   'This node took over the whole pinset of its cell': 'Dieser Knoten hat alle Pins seiner Zelle neu übernommen',
