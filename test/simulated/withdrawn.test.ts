@@ -146,6 +146,21 @@ describe('a folder with guests', () => {
     expect((await restore('reader', 'secret', between)).stderr).to.include('E_FOLDER_DENIED')
   })
 
+  it('stores a deletion before it invites a guest, and invites none while it is paused', async () => {
+    await put('photos', 'slip')
+    const before = await synced('desk')
+    await mesh.did('desk', 'folder', 'unshare', 'photos', 'reader')
+    await mesh.did('desk', 'folder', 'pause', 'photos')
+    const share = ['folder', 'share', 'photos', 'reader', '--as', 'reader']
+    expect((await mesh.kairos('desk', ...share)).stderr).to.match(/E_FOLDER_UNSYNCED.*is\s+paused/s)
+    await mesh.did('desk', 'folder', 'resume', 'photos')
+    await rm(mesh.stage.path('photos', 'slip'))
+    await mesh.did('desk', ...share)
+    await synced('desk')
+    expect(await deleted('reader')).to.deep.equal([])
+    expect((await restore('reader', 'slip', before)).stderr).to.include('E_FOLDER_DENIED')
+  })
+
   it('loses a node that is removed, or the command names the step that is left', async () => {
     await mesh.did('laptop', 'folder', 'add', await put('notes', 'todo').then(() => mesh.stage.path('notes')))
     await mesh.succeeds('laptop', 'folder', 'share', 'notes', await mesh.peerId('frame'))

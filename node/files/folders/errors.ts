@@ -7,7 +7,7 @@ export const ERRORS: ErrorTable = {
   E_FOLDER_PATH: invalid('The directory cannot be used for this folder.'),
   E_FOLDER_UNKNOWN: invalid('There is no such folder, version or path.', 404),
   E_FOLDER_EXISTS: refused('A folder with this name exists already.'),
-  E_FOLDER_UNSYNCED: refused('The file on this device is not in the newest version of the folder yet.'),
+  E_FOLDER_UNSYNCED: refused('A change on this device is not in the newest version of the folder yet.'),
   E_FOLDER_CHANGED: refused('The file has changed since it was shown.'),
   E_FOLDER_IGNORED: refused('The ignore rules of the folder exclude the file.'),
   E_FOLDER_LAST_OWNER: refused('The node cannot leave its cell, because a folder has no other owner.'),

@@ -54,7 +54,7 @@ inline write(d, cheat) { /* step: d < DEVICES, cheat < 3 */
   fi
 }
 
-/* Only a current owner changes the list. A removal adds an identity, which is sealed to the remaining devices. */
+/* Only a current owner changes the list. A removal or a new guest adds an identity, which is sealed to the listed devices. */
 inline setRole(d, other, role, cheat) { /* step: d < DEVICES, other < DEVICES, role < 4, cheat < 3 */
   head + 1 < VERSIONS && d != other && role != ROLE(base[d], other) ->
   if
@@ -62,7 +62,7 @@ inline setRole(d, other, role, cheat) { /* step: d < DEVICES, other < DEVICES, r
     assert(ROLE(head, d) == OWNER);
     head++; list[head] = list[head - 1] + 1;
     roles[list[head]] = (roles[list[base[d]]] & ~(3 << (2 * other))) | (role << (2 * other));
-    key[list[head]] = key[list[base[d]]] + (role == UNLISTED && !UNSHARE_KEEPS_THE_KEY);
+    key[list[head]] = key[list[base[d]]] + ((role == UNLISTED && !UNSHARE_KEEPS_THE_KEY) || (role == READER && ROLE(base[d], other) == UNLISTED));
     for (i : 0 .. DEVICES - 1) { opens[i] = (ROLE(head, i) != UNLISTED -> key[list[head]] : opens[i]) }
     skip
   :: else

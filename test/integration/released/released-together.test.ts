@@ -1,4 +1,4 @@
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import type {
   CellDocument,
@@ -131,6 +131,29 @@ describe(`a node of release ${LAST_RELEASE} and one of today`, () => {
         ['old', undefined],
       ])
     }
+  })
+
+  it('invite a guest to a folder only while the old node is no owner, and then go on syncing', async () => {
+    const ticket = (await did('new', 'invite', '--role', 'light', '-q')).trim()
+    await did('guest', 'join', ticket, '--name', 'guest', ...PROFILE)
+    const guest = await stage.run('guest')
+    await did('old', 'folder', 'share', 'docs', 'new', '--as', 'owner', '--yes')
+    const { peerId } = await read<{ peerId: string }>('guest', 'id')
+    const invite = ['folder', 'share', 'docs', peerId, '--as', 'reader']
+    expect((await stage.kairos('new', invite)).stderr).to.match(/old runs release 0\.9\.0.*upgrade old/s)
+    await did('new', 'folder', 'share', 'docs', 'old', '--as', 'writer')
+    await did('new', ...invite)
+    await did('guest', 'folder', 'join', 'docs', stage.path('guest-docs'))
+    await did('old', 'folder', 'status', 'docs', '--wait')
+    await rename(stage.path('old-docs', 'new'), stage.path('old-docs', 'renamed'))
+    await writeFile(stage.path('old-docs', 'later'), 'later')
+    await writeFile(stage.path('new-docs', 'reply'), 'reply')
+    for (const node of ['guest', 'old', 'new'])
+      for (const [name, text] of Object.entries({ old: 'old', renamed: 'new', later: 'later', reply: 'reply' }))
+        await eventually(`${name} at ${node}`, async () => {
+          return (await readFile(stage.path(`${node}-docs`, name), 'utf8').catch(() => '')) === text
+        })
+    await guest.stop()
   })
 
   it('confirm the results of jobs that the old node has stored', async () => {

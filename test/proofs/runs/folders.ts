@@ -86,10 +86,10 @@ class Folder {
     this.head = head
     for (const [device, key] of KEYS.entries()) {
       const keyring = await format.openAsNode(this.get, head.access, key).catch(() => undefined)
-      for (const { secret } of keyring?.identities ?? []) this.secrets[device].add(String(secret))
+      for (const { secret } of keyring?.identities ?? []) this.secrets[device].add(secret.toHex())
     }
     const { identities } = await format.openWithKey(this.get, head.access, this.recovery)
-    const readers = this.secrets.reduce((sum, known, at) => sum + (known.has(String(identities[0].secret)) << at), 0)
+    const readers = this.secrets.reduce((sum, known, at) => sum + (known.has(identities[0].secret.toHex()) << at), 0)
     this.view = readers + 8 * (identities.length - 1) + 512 * (Math.max(head.sequence, this.commits) - 1)
   }
 
@@ -97,18 +97,24 @@ class Folder {
   async withRole(device, base, peerId, role) {
     const keyring = await format.openWithKey(this.get, base.access, this.recovery)
     const owner = base.access.members.find((member) => member.role === 'owner' && member.peerId !== peerId)
-    const node = { privateKey: KEYS[device], membership: { self: owner } }
+    const node = {
+      privateKey: KEYS[device],
+      membership: { self: owner, recall: () => ({ cell: 'home' }), isRevoked: () => false },
+      network: { status: () => ({ version: '0.10.0' }) },
+      content: { local: { hold: () => ({ add: async () => {}, release() {} }) } },
+    }
     // Only another device could remove the last owner, and it has no right to.
-    if (owner === undefined) return format.writeAccess(this.put, KEYS[device], base.access, [], keyring)
-    let access
-    const amend = async (_version, draft) => ({ access } = await draft(this))
+    if (owner === undefined)
+      return { access: await format.writeAccess(this.put, KEYS[device], base.access, [], keyring) }
+    let drafted
+    const amend = async (_version, draft) => (drafted = await draft(this))
     await setRole(
-      { node, home: { releases: { of: () => 'current' } } },
-      { open: async () => ({ version: base, keyring }), amend },
+      { node },
+      { address: { cell: 'home' }, open: async () => ({ version: base, keyring }), amend },
       { peerId, role },
       NEVER,
     )
-    return access
+    return drafted
   }
 
   /** @returns whether a reader takes the version that the device signs on this base */
@@ -118,10 +124,10 @@ class Folder {
   }
 
   /** Each version has its own time, because the cell confirms a repeated version without a new commit. */
-  async commit(device, base, cheat, accessOf, at) {
+  async commit(device, base, cheat, changeOf, at) {
     const { head } = this
     try {
-      const draft = { ...base, at, access: await accessOf(), counters: (cheat === 2 ? head : base).counters }
+      const draft = { ...base, at, ...(await changeOf()), counters: (cheat === 2 ? head : base).counters }
       const next = await format.writeVersion(this.put, KEYS[device], draft)
       await this.#send(device, (cheat === 0 ? base : head).cid, next)
     } catch (error) {
@@ -138,7 +144,7 @@ export default async function run(dice, note) {
   async function change(device, cheat) {
     const [other, role, base] = [dice.whole(0, 2), dice.whole(0, 3), bases[device]]
     if (device === other || format.roleOf(base.access, PEERS[other]) === ROLES[role]) {
-      await folder.commit(device, base, cheat, () => base.access, ++time)
+      await folder.commit(device, base, cheat, () => ({}), ++time)
       note('write', [device, cheat], folder.view)
     } else {
       await folder.commit(device, base, cheat, () => folder.withRole(device, base, PEERS[other], ROLES[role]), ++time)

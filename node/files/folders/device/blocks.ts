@@ -39,12 +39,14 @@ export function putUnder(node: NodeContext, lease: Lease, home: string): Put {
 }
 
 export const refOf = (pieces: readonly Piece[]): string =>
-  pieces.map(({ cid, hash, size }) => (size === undefined ? `${cid}:${hash}` : `${cid}:${hash}:${size}`)).join(' ')
+  pieces
+    .map(({ cid, hash, size = '', key = '' }) => `${cid}:${hash}${size || key ? `:${size}` : ''}${key && `:${key}`}`)
+    .join(' ')
 
 export function piecesOf({ ref }: StoredFile): Piece[] {
   return ref.split(' ').map((piece) => {
-    const [cid = '', hash = '', size] = piece.split(':')
-    return { cid, hash, ...(size !== undefined && { size: Number(size) }) }
+    const [cid = '', hash = '', size, key] = piece.split(':')
+    return { cid, hash, ...(size && { size: Number(size) }), ...(key && { key }) }
   })
 }
 

@@ -14,6 +14,7 @@ import {
   Tree,
   writeAccess,
   type Blocks,
+  type Get,
   type Keyring,
   type TreeChange,
   type Version,
@@ -24,7 +25,7 @@ import { precedes, tracesOf } from '../sync/past.ts'
 import type { StoredFile, VersionReader } from '../sync/ports.ts'
 import { Mirror } from '../sync/remote.ts'
 import { isLink, Tree as Paths, upFrom, type RemoteEntry } from '../sync/tree.ts'
-import { piecesOf, readerOf } from './blocks.ts'
+import { noPut, piecesOf, readerOf } from './blocks.ts'
 import { hostBlocks } from './host-search.ts'
 import { Vault, type Device } from './vault.ts'
 
@@ -78,6 +79,14 @@ async function lostChanges(
   })
 }
 
+/** The files of a version with an earlier keyring may be encrypted to identities that the guests lack. */
+async function withKeys(changes: TreeChange[], get: Get, earlier: Keyring): Promise<TreeChange[]> {
+  const [tree, keyed] = [new Tree({ get, put: noPut }, earlier), [] as TreeChange[]]
+  for (const { path, entry } of changes)
+    keyed.push({ path, entry: entry?.kind === 'file' ? await tree.withKeys(entry) : entry })
+  return keyed
+}
+
 /** Adds the files of the hosts' versions that the head has overtaken. @returns false if another device committed first */
 async function mergeOvertaken({ node, home }: Device, vault: Vault, signal: AbortSignal): Promise<boolean> {
   const { address } = vault
@@ -90,9 +99,14 @@ async function mergeOvertaken({ node, home }: Device, vault: Vault, signal: Abor
     const get = hostBlocks(node, [host], signal)
     const newer = await readVersion(get, kept.version, head.id).catch(() => undefined)
     if (newer === undefined || !continuesAccess(newer, head)) continue
+    // An owner that came later is not in that list, but has its identities.
+    const earlier = await openAsNode(get, newer.access, node.privateKey).catch(() => ({
+      ...keyring,
+      shared: undefined,
+    }))
     const reader = readerOf(
       () => get,
-      () => keyring,
+      () => earlier,
     )
     // A host that has lost a directory stays refused, and must not hold up the others.
     const theirs = await pathsOf(reader, newer, signal).catch(() => undefined)
@@ -105,7 +119,10 @@ async function mergeOvertaken({ node, home }: Device, vault: Vault, signal: Abor
       if ((roleOf(head.access, newer.writer) ?? 'reader') === 'reader') continue
       const draft = async (blocks: Blocks) => ({
         access: head.access,
-        tree: await new Tree(blocks, keyring).change(head.tree, changes),
+        tree: await new Tree(blocks, keyring).change(
+          head.tree,
+          keyring.shared === undefined ? changes : await withKeys(changes, get, earlier),
+        ),
       })
       if ((await vault.amend(head, draft, signal)) === undefined) return false
     }
@@ -128,7 +145,7 @@ export async function catchUpWithHosts(device: Device, address: FolderAddress, s
   // The device's own vault refuses the head if the device has seen the later access lists.
   const vault = new Vault(device, address)
   for (;;) {
-    const { version: head } = await vault.open(signal)
+    const { version: head, keyring: own } = await vault.open(signal)
     if (!isOwner(head)) return
     const { isBehindHost, restoredAt } = vault.answered!
     const awaitsMerges = restoredAt !== undefined
@@ -143,10 +160,16 @@ export async function catchUpWithHosts(device: Device, address: FolderAddress, s
     )
     const [ours, theirs] = [await pathsOf(vault, head, signal), await pathsOf(reader, newer, signal)]
     const changes = [...dropLinks(ours, keyring), ...(await lostChanges(vault, { host, newer, ours, theirs }, signal))]
-    const draft = async (blocks: Blocks) => ({
-      access: await writeAccess(blocks.put, privateKey, newer.access, newer.access.members, keyring),
-      tree: await new Tree(blocks, keyring).change(head.tree, changes),
-    })
+    // A guest whose invitation only the host has lacks all identities of the head.
+    const hasNewGuest = keyring.identities.length - (keyring.shared ?? Infinity) >= own.identities.length
+    const draft = async (blocks: Blocks) => {
+      const tree = hasNewGuest ? await new Tree(blocks, own).reseal(head.tree, keyring) : head.tree
+      const keyed = hasNewGuest ? await withKeys(changes, blocks.get, own) : changes
+      return {
+        access: await writeAccess(blocks.put, privateKey, newer.access, newer.access.members, keyring),
+        tree: await new Tree(blocks, keyring).change(tree, keyed),
+      }
+    }
     if ((await vault.amend(head, draft, signal)) === undefined) continue
     if (awaitsMerges) await device.home.confirmMerge(address, host, newer.cid, signal)
     return

@@ -1,6 +1,8 @@
 /** Tells the home cell how far this device has got, and reads there how far the others have. */
 import { isDeepStrictEqual } from 'node:util'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { isOnTrial } from '../../../base/host/trial.ts'
+import { GUEST_FORMAT } from '../format/index.ts'
 import type { DeviceReport } from '../home/schemas.ts'
 import type { SyncStatus } from '../sync/ports.ts'
 import type { FolderStatus } from './routes.ts'
@@ -27,7 +29,9 @@ export class Reporter {
     const head = this.#vault.opened?.version
     const merged = head !== undefined && head.cid === version ? { version, sequence: head.sequence } : this.#latest
     if (merged === undefined || membersOf(this.#device.node, this.#vault).length < 2) return
-    this.#send({ version: merged.version, sequence: merged.sequence, state, skipped: skipped.length, isPartial })
+    const progress = { version: merged.version, sequence: merged.sequence, state, skipped: skipped.length, isPartial }
+    // A release on trial may still be replaced by the earlier one.
+    this.#send(isOnTrial() ? progress : { ...progress, format: GUEST_FORMAT })
   }
 
   /** Says that this device no longer syncs the folder. */
@@ -70,7 +74,7 @@ export async function otherDevices(
     const rows = answers.flat().filter((row) => row.peerId === peerId)
     const [last] = rows.flatMap(({ report }) => report ?? []).sort((a, b) => b.at - a.at)
     if (last === undefined) return { peerId, name, progress: null }
-    const { sequence, at, ...said } = last
+    const { sequence, at, format: _, ...said } = last
     const versionsBehind = last.version === head.cid ? 0 : sequence < head.sequence ? head.sequence - sequence : null
     const when = { at: new Date(at).toISOString(), ageSeconds: Math.max(0, Math.round((node.clock.now() - at) / 1000)) }
     return { peerId, name, progress: { ...said, versionsBehind, ...when } }

@@ -141,7 +141,7 @@ function withStored<T extends object>(
       get: vault.get(signal),
       reader: vault,
       history,
-      isGuest: vault.answered!.isGuest === true,
+      isGuest: vault.isGuest,
     })
   }
   return orFromStore(folders, given, fromHome, use)

@@ -20,6 +20,8 @@ import { replaceFormerKey } from './former-key.ts'
 import { Folders } from './folders.ts'
 import { handOver, takeOver } from './hand-over.ts'
 import { checkFolder, checkTrash, measureFolders } from './health.ts'
+import { isNewGuest, meet, requireUpgradedOwners } from './guests.ts'
+import type { Joined } from './joined.ts'
 import { keyHandlers } from './keys.ts'
 import { linkHandlers } from './links.ts'
 import { liveDataWarnings } from './live-data.ts'
@@ -189,6 +191,18 @@ function changing(folders: Folders): Handler[] {
   ]
 }
 
+/** What a person has just deleted or overwritten belongs to the past, which a guest must not get. */
+async function storeChanges(folder: Joined | undefined, signal: AbortSignal): Promise<void> {
+  const { state, reason } = (await folder?.scanned(signal)) ?? {}
+  if (folder === undefined || (state !== 'paused' && state !== 'failed')) return
+  const { name } = folder.record
+  throw new CodedError(
+    'E_FOLDER_UNSYNCED',
+    `the folder ${name} ${state === 'paused' ? 'is paused' : `cannot sync (${reason})`}, so a guest might get files that you have deleted or changed here`,
+    { hint: `"kairos folder status ${name}" says what to do; share the folder when it syncs again` },
+  )
+}
+
 function sharing(folders: Folders): Handler[] {
   const { node, home } = folders.device
   return [
@@ -196,7 +210,16 @@ function sharing(folders: Folders): Handler[] {
       const { name, id, vault } = await folders.find(params.name, signal)
       const { dryRun = false, as: role } = params
       const peerId = peerIdFor(node, params.node)
-      if (dryRun) requireOwner(node, (await vault.open(signal)).version.access)
+      const opened = await vault.open(signal)
+      requireOwner(node, opened.version.access)
+      const isSelf = peerId === node.membership.self.peerId
+      if (!isSelf && !dryRun) await meet(node, peerId, signal)
+      // The dry run for a ticket names this node in place of the guest, which does not exist yet.
+      const invites = isSelf
+        ? dryRun && role !== 'owner'
+        : isNewGuest(node, vault.address.cell, opened.version.access, { peerId, role })
+      if (invites && dryRun) await requireUpgradedOwners(folders.device, vault, opened, signal)
+      else if (invites) await storeChanges(folders.local(id), signal)
       const warnings = dryRun ? [] : await setRole(folders.device, vault, { peerId, role }, signal)
       return { name, id, peerId, dryRun, members: membersOf(node, vault), warnings }
     }),

@@ -5,6 +5,7 @@ import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { namesOf, rosterNamed } from '../../../mesh/cell/index.ts'
 import {
+  hasGuest,
   identityOf,
   markAgain,
   roleOf,
@@ -15,6 +16,7 @@ import {
   type Member,
 } from '../format/index.ts'
 import { catchUpWithHosts } from './catch-up.ts'
+import { Invitation, isNewGuest, requireUpgraded, requireUpgradedOwners, seesPast } from './guests.ts'
 import { requireRoom } from './list-room.ts'
 import type { FolderStatus } from './routes.ts'
 import { withoutLinks } from './symlinks.ts'
@@ -76,7 +78,7 @@ interface Plan extends Pick<Keyring, 'syncsLinks' | 'isDirect' | 'home'> {
 
 /**
  * Commits the list that `plan` returns, without the keys whose issuer it lacks. A removal adds an identity, so that
- * whoever was removed cannot read later changes.
+ * whoever was removed cannot read later changes. So does a new guest, so that it cannot read earlier ones.
  *
  * @param plan - returns undefined if nothing is left to do; on a repeat, the earlier attempt may have landed
  * @returns warnings for the owner
@@ -91,37 +93,61 @@ export async function changeAccess(
   // A list that does not follow those at the hosts would end the copies for good. But a removal must not wait for a host.
   await vault.open(signal)
   if (vault.mayBeBehindHosts) await catchUpWithHosts(device, vault.address, signal).catch(() => undefined)
-  for (let warnings: string[] | undefined; ;) {
-    signal.throwIfAborted()
-    const opened = await vault.open(signal)
-    const { version, keyring } = opened
-    const { access, tree } = version
-    requireOwner(node, access)
-    const next = plan(access, warnings !== undefined)
-    if (next === undefined) return warnings ?? []
-    const orphans = access.keys.filter(({ issuer }) => roleOf(next, issuer) === undefined)
-    const members = next.members.filter(({ peerId }) => !orphans.some((key) => key.peerId === peerId))
-    const [adopted, revoked] = next.adoptsKeys ? [orphans.map(markAgain), []] : [[], orphans]
-    requireRoom(version, members)
-    warnings = revoked.map((key) => `The recovery key ${keyIdOf(key)} is revoked, because a removed node issued it.`)
-    const isRemoval = access.members.some(({ peerId }) => roleOf({ members }, peerId) === undefined)
-    const keys = isRemoval ? { ...keyring, identities: [identityOf(), ...keyring.identities] } : keyring
-    const syncsLinks = next.syncsLinks ?? keyring.syncsLinks === true
-    const isDirect = next.isDirect ?? keyring.isDirect
-    const home = next.home ?? keyring.home
-    const draft = async (blocks: Blocks) => {
-      const write = (before: Access, listed: readonly Member[]) =>
-        writeAccess(blocks.put, node.privateKey, before, listed, { ...keys, syncsLinks, isDirect, home })
-      const written = await write(access, members)
-      return {
-        // A key's issuer is the signer of the list that adds it, so an adoption takes a second list.
-        access: adopted.length === 0 ? written : await write(written, [...members, ...adopted]),
-        tree: next.syncsLinks === false ? await withoutLinks(vault, opened, blocks, signal) : tree,
+  let invitation: Invitation | undefined
+  try {
+    for (let warnings: string[] | undefined; ;) {
+      signal.throwIfAborted()
+      const opened = await vault.open(signal)
+      const { version, keyring } = opened
+      const { access, tree } = version
+      requireOwner(node, access)
+      const next = plan(access, warnings !== undefined)
+      if (next === undefined) return warnings ?? []
+      const orphans = access.keys.filter(({ issuer }) => roleOf(next, issuer) === undefined)
+      const members = next.members
+        .filter(({ peerId }) => !orphans.some((key) => key.peerId === peerId))
+        .map((member) => (isNewGuest(node, vault.address.cell, access, member) ? { ...member, isGuest: true } : member))
+      const [adopted, revoked] = next.adoptsKeys ? [orphans.map(markAgain), []] : [[], orphans]
+      requireRoom(version, members)
+      warnings = revoked.map((key) => `The recovery key ${keyIdOf(key)} is revoked, because a removed node issued it.`)
+      if (invitation?.follows !== access.cid) {
+        invitation?.release()
+        invitation = undefined
+        if (members.some(({ isGuest }) => isGuest)) {
+          await requireUpgradedOwners(device, vault, opened, signal)
+          invitation = new Invitation(node, opened)
+        }
       }
+      const isRemoval = access.members.some(({ peerId }) => roleOf({ members }, peerId) === undefined)
+      const keys = invitation?.keyring ?? (isRemoval ? rotated(keyring) : keyring)
+      for (const { peerId, role, isGuest } of keys.shared === undefined ? [] : members)
+        if (isGuest || (role === 'owner' && roleOf(access, peerId) !== 'owner')) requireUpgraded(node, peerId)
+      const syncsLinks = next.syncsLinks ?? keyring.syncsLinks === true
+      const isDirect = next.isDirect ?? keyring.isDirect
+      const home = next.home ?? keyring.home
+      const draft = async (blocks: Blocks) => {
+        const write = (before: Access, listed: readonly Member[]) =>
+          writeAccess(blocks.put, node.privateKey, before, listed, { ...keys, syncsLinks, isDirect, home })
+        const kept = next.syncsLinks === false ? await withoutLinks(opened, blocks, signal) : tree
+        const written = await write(access, members)
+        return {
+          // A key's issuer is the signer of the list that adds it, so an adoption takes a second list.
+          access: adopted.length === 0 ? written : await write(written, [...members, ...adopted]),
+          tree: (await invitation?.reseal(blocks, kept)) ?? kept,
+        }
+      }
+      if ((await vault.amend(version, draft, signal)) !== undefined) return warnings
     }
-    if ((await vault.amend(version, draft, signal)) !== undefined) return warnings
+  } finally {
+    invitation?.release()
   }
 }
+
+const rotated = (keyring: Keyring): Keyring => ({
+  ...keyring,
+  identities: [identityOf(), ...keyring.identities],
+  shared: keyring.shared && keyring.shared + 1,
+})
 
 /** Gives a node a role, or removes it. */
 export async function setRole(
@@ -131,7 +157,9 @@ export async function setRole(
   signal: AbortSignal,
 ): Promise<string[]> {
   const plan = (access: Access, isRepeat: boolean): Plan | undefined => {
-    if (roleOf(access, peerId) === role) {
+    const isPromoted =
+      role !== undefined && hasGuest(access, peerId) && seesPast(device.node, vault.address.cell, { peerId, role })
+    if (roleOf(access, peerId) === role && !isPromoted) {
       // The removal of a node from its cell may have taken it off already.
       if (role !== undefined || isRepeat || device.node.membership.isRevoked(peerId, undefined)) return undefined
       throw new CodedError('E_INVALID_INPUT', `the folder is not shared with ${peerId}`, {
@@ -143,7 +171,9 @@ export async function setRole(
         hint: 'make another node an owner, and run the command there',
       })
     const others = access.members.filter((member) => member.peerId !== peerId)
-    return { members: role === undefined ? others : [...others, { peerId, role }] }
+    return {
+      members: role === undefined ? others : [...others, { peerId, role, ...(isPromoted && { isGuest: false }) }],
+    }
   }
   return changeAccess(device, vault, plan, signal)
 }

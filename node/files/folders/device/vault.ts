@@ -6,6 +6,7 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import { namesOf } from '../../../mesh/cell/index.ts'
 import type { Lease } from '../../content/index.ts'
 import {
+  hasGuest,
   openAsNode,
   readVersion,
   Tree,
@@ -33,6 +34,7 @@ import {
 } from '../sync/ports.ts'
 import { getFrom, piecesOf, putUnder, readerOf, refOf } from './blocks.ts'
 import { SendAhead } from './send-ahead.ts'
+import { beforeInvitation } from './since-invitation.ts'
 import { HomeCopies } from './stored-copies.ts'
 import { hostBlocks } from './host-search.ts'
 
@@ -96,6 +98,8 @@ export class Vault implements VersionStore {
   readonly #ahead: SendAhead
   #source: string[] = []
   #head: HomeHead | undefined
+  /** The keyring of the head that the loop has got last. A verb may have opened a newer one since. */
+  #followed: Keyring | undefined
   /** Keeps written pieces from gc until their commit. */
   #written: { lease: Lease; identities: number } | undefined
 
@@ -114,7 +118,10 @@ export class Vault implements VersionStore {
       () => this.opened!.keyring,
     )
     this.list = reader.list
-    this.listChanges = reader.listChanges
+    this.listChanges = readerOf(
+      (signal) => this.get(signal),
+      () => this.#followed ?? this.opened!.keyring,
+    ).listChanges
     this.read = reader.read
     this.readInto = reader.readInto
     this.#ahead = new SendAhead(device.node, cell)
@@ -129,6 +136,15 @@ export class Vault implements VersionStore {
     const get = getFrom(this.#device.node, this.#source, signal, isLent)
     if (this.#head?.restoredAt === undefined) return get
     return Object.assign((cid: CID) => get(cid).catch(this.#explainLoss), { release: get.release })
+  }
+
+  /** Whether this node sees only the versions since its invitation. */
+  get isGuest(): boolean {
+    return this.#head?.isGuest === true || this.#hasGuestKeys
+  }
+
+  get #hasGuestKeys(): boolean {
+    return hasGuest(this.opened?.version.access ?? {}, this.#device.node.membership.self.peerId)
   }
 
   /** Whether the home cell was restored at some time, and so may be behind the folder's hosts. */
@@ -172,6 +188,7 @@ export class Vault implements VersionStore {
 
   async head(signal: AbortSignal): Promise<SyncVersion> {
     const { version, keyring } = await this.open(signal).catch(withRemedy)
+    this.#followed = keyring
     const syncsLinks = keyring.syncsLinks === true
     const [{ cellState, membership }, restoredAt] = [this.#device.node, this.#head?.restoredAt]
     const isRestoredHere =
@@ -183,6 +200,11 @@ export class Vault implements VersionStore {
 
   async *history(signal: AbortSignal): AsyncGenerator<string> {
     let last: { version: string; at: number } | undefined
+    // The home cell ends the history at the invitation, unless it takes this node for one of the owner's own.
+    const isEarlier =
+      this.#hasGuestKeys && this.#head?.isGuest !== true
+        ? beforeInvitation(this.get(signal), this.opened!.version, this.#device.node.membership.self.peerId)
+        : undefined
     for (let limit = FIRST_PAGE_ROWS; ; limit = MAX_HISTORY_ROWS) {
       const page = { limit, ...(last && { until: last.at }) }
       const rows = await this.#device.home
@@ -192,7 +214,10 @@ export class Vault implements VersionStore {
       // A page begins with the versions that have the time of the last one.
       const from = rows.map(({ version }) => version).indexOf(last?.version ?? '') + 1
       if (last !== undefined && from === 0) return
-      for (const { version } of rows.slice(from)) yield version
+      for (const { version } of rows.slice(from)) {
+        if (await isEarlier?.(version)) return
+        yield version
+      }
       if (rows.length < limit || from === rows.length) return
       last = rows.at(-1)
     }
@@ -218,6 +243,7 @@ export class Vault implements VersionStore {
   async write(content: CutContent, size: number, previous: StoredFile | undefined, ahead?: Ahead): Promise<string> {
     const { node } = this.#device
     const { keyring } = this.opened!
+    const followed = this.#followed ?? keyring
     // A file that fails must free its own blocks at once, and must not expose those of other files to gc.
     const own = node.content.local.hold()
     const cids: CID[] = []
@@ -230,14 +256,20 @@ export class Vault implements VersionStore {
     try {
       const reusable = previous && piecesOf(previous).filter(({ cid }) => !this.copies.isLost(cid))
       const pieces = await writePieces(put, keyring, content, reusable, size).catch(withRemedy)
-      const written = (this.#written ??= { lease: node.content.local.hold(), identities: Infinity })
-      // A slow file may have been encrypted under an older key than those that ended before it.
-      written.identities = Math.min(written.identities, keyring.identities.length)
-      for (const cid of cids) await written.lease.add(cid)
+      // The reused pieces come from the head that the loop has followed.
+      const lease = this.#notePreparedUnder(followed)
+      for (const cid of cids) await lease.add(cid)
       return refOf(pieces)
     } finally {
       own.release()
     }
+  }
+
+  /** A slow file may have been prepared under an older keyring than those that ended before it. */
+  #notePreparedUnder({ identities }: Keyring): Lease {
+    const written = (this.#written ??= { lease: this.#device.node.content.local.hold(), identities: Infinity })
+    written.identities = Math.min(written.identities, identities.length)
+    return written.lease
   }
 
   async commit(
@@ -247,14 +279,16 @@ export class Vault implements VersionStore {
     signal: AbortSignal,
   ): Promise<SyncVersion | undefined> {
     const opened = this.opened!
-    if (opened.version.cid !== parent.id) return undefined
+    // After a lost race the loop commits the same references again, and an invitation may have given their pieces keys.
+    const lose = (): undefined => void this.#notePreparedUnder(this.#followed ?? opened.keyring)
+    if (opened.version.cid !== parent.id) return lose()
     const stored = changes.map(({ path, entry }): TreeChange => ({
       path,
       entry: entry?.kind === 'file' ? { ...entry, pieces: piecesOf(entry) } : entry,
     }))
     const draft = async (blocks: Blocks) => {
       if (this.#written !== undefined && this.#written.identities !== opened.keyring.identities.length)
-        throw new StaleContent('a node was removed from the folder, so the changes are encrypted again')
+        throw new StaleContent('the folder has a new key, so the changes are encrypted again')
       return { access: opened.version.access, tree: await new Tree(blocks, opened.keyring).change(parent.root, stored) }
     }
     const prepare: BeforeSend = (id) => beforeSend(id).then(() => this.#ahead.finish(id))
@@ -262,8 +296,7 @@ export class Vault implements VersionStore {
       this.release()
       return withRemedy(error)
     })
-    // After a lost race the loop commits the same pieces again.
-    if (version === undefined) return undefined
+    if (version === undefined) return lose()
     this.release()
     this.#ahead.committed()
     return this.#syncVersionOf(version)

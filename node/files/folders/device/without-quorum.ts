@@ -1,13 +1,14 @@
 /** Lists and restores versions from this node's own store, while the home cell cannot answer. */
 import * as dagCbor from '@ipld/dag-cbor'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
-import { openAsNode, readVersion, roleOf, type Get, type Keyring, type Version } from '../format/index.ts'
+import { hasGuest, openAsNode, readVersion, roleOf, type Get, type Keyring, type Version } from '../format/index.ts'
 import { versionsOf } from '../home/deltas.ts'
 import { foldersOf, rootsOf } from '../home/records.ts'
 import { MAX_HISTORY_ROWS } from '../home/schemas.ts'
 import type { VersionReader } from '../sync/ports.ts'
 import { readerOf } from './blocks.ts'
 import { isCalled, type Folders } from './folders.ts'
+import { beforeInvitation } from './since-invitation.ts'
 
 const UNANSWERED = /^E_(NO_QUORUM|PEER_UNREACHABLE)$/
 /** Stands for a delta that is not here, and ends the walk through its chain. */
@@ -75,6 +76,8 @@ async function openStored(
   const opened = tried.find((one) => one.status === 'fulfilled')
   if (opened === undefined) return undefined
   const [head, keyring] = opened.value
+  const self = privateKey.publicKey.toString()
+  const isGuest = roleOf(head.access, self) === 'reader' || hasGuest(head.access, self)
   async function history(until = Number.MAX_SAFE_INTEGER) {
     const roots = cellState === undefined ? [] : rootsOf(cellState.tree, id)
     const getDelta: Get = async (cid) => (await content.stored(cid)) ?? NO_DELTA
@@ -85,6 +88,8 @@ async function openStored(
       for await (const row of versionsOf(roots, Math.min(until, (rows.at(-1)?.at ?? Infinity) - 1), getDelta))
         if (rows.push(row) === MAX_HISTORY_ROWS) break
     }
+    const isEarlier = beforeInvitation(get, head, self)
+    for (const [index, { version }] of isGuest ? rows.entries() : []) if (await isEarlier(version)) rows.length = index
     const isMissing = head.at <= until && !rows.some(({ version }) => version === head.cid)
     return isMissing && rows.length < MAX_HISTORY_ROWS
       ? [...rows, { version: head.cid, at: head.at }].sort((a, b) => b.at - a.at)
@@ -94,7 +99,7 @@ async function openStored(
     id,
     name: keyring.name,
     head,
-    isGuest: roleOf(head.access, privateKey.publicKey.toString()) === 'reader',
+    isGuest,
     get,
     reader: readerOf(
       () => get,

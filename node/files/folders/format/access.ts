@@ -13,14 +13,26 @@ import { sign, verify } from '../../../../protocols/shared/signature.ts'
 import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import { formatIdentity, identityOf, parseIdentities, type Identity } from './age-keys.ts'
 import { decrypt, derive, encrypt } from './age.ts'
+import { cutKeyOf } from './cuts.ts'
 import { keysAfter, peerIdOfKey, type FurtherKey } from './further-keys.ts'
+import {
+  guestIdentityIn,
+  markWithSettings,
+  sealToGuest,
+  sealToOwner,
+  secretOfSeed,
+  settingsIn,
+  unsealSecret,
+} from './guest-keys.ts'
 import { getFile, invalid, putFile, type Get, type Put } from './unixfs.ts'
 
 const DOMAIN = 'kairos/folder-access/1'
 const NAME_COMMENT = '# folder: '
-const LINKS_COMMENT = '# symbolic links: on'
+const LINKS_COMMENT = '# symbolic links: '
 const DIRECT_COMMENT = '# direct sync: '
 const HOME_COMMENT = '# home: '
+const SHARED_COMMENT = '# shared identities: '
+const CUT_KEY_COMMENT = '# cut key: '
 const MAX_NODES = 64
 /** A host takes the hashes of this many lists. */
 export const MAX_LISTS = 4096
@@ -42,13 +54,19 @@ export interface Member {
   role: z.infer<typeof roles>
   /** It marks a further recovery key in the list that adds it. */
   mark?: string
+  /** The node gets only the identities from this list on. If this is absent, it stays what it was. */
+  isGuest?: boolean
 }
 
 export interface Keyring {
   /** The folder's name is stored only here, so that hosts do not learn it. */
   name: string
-  /** All of the folder's identities. The first is the one for new writes. */
+  /** The folder's identities, newest first. The first is the one for new writes. A guest lacks those of the past. */
   identities: readonly Identity[]
+  /** The number of identities since the last invitation of a guest. It is absent until the folder has had one. */
+  shared?: number | undefined
+  /** Only a guest has it, in place of the oldest identity. */
+  cutKey?: Uint8Array
   /** Symbolic links are synced. Only an owner can change this, because an access list names the keyring. */
   syncsLinks?: boolean
   /** Whether writers may hand files to each other. It is absent until an owner has chosen. */
@@ -81,6 +99,13 @@ export function decodeAs<T>(codec: Codec<T>, encoded: Uint8Array): T {
 
 export const roleOf = ({ members }: { members: readonly Member[] }, peerId: string): Member['role'] | undefined =>
   members.find((member) => member.peerId === peerId)?.role
+
+/** Tells whether the list gives this node only the keys of a guest. */
+export const hasGuest = ({ members }: Partial<Pick<Access, 'members'>>, peerId: string): boolean =>
+  members?.some((member) => member.peerId === peerId && guestIdentityIn(member.sealed) !== undefined) === true
+
+/** Returns the identities that every node of the folder has. They open all listings of the newest version. */
+export const sharedIdentitiesOf = ({ identities, shared }: Keyring): readonly Identity[] => identities.slice(0, shared)
 
 /** Counts the lists up to the last one that lacked this node. */
 export const countListsBefore = ({ lists }: Access, peerId: string): number =>
@@ -138,51 +163,84 @@ export const identityOfNode = ({ raw }: Ed25519PrivateKey): Identity =>
 export async function writeAccess(
   put: Put,
   signer: Ed25519PrivateKey,
-  before: Pick<Access, 'lists' | 'hashes' | 'recovery'> & Partial<Pick<Access, 'keys'>>,
+  before: Pick<Access, 'lists' | 'hashes' | 'recovery'> & Partial<Pick<Access, 'keys' | 'members'>>,
   members: readonly Member[],
-  { name, identities, syncsLinks, isDirect, home }: Keyring,
+  keyring: Keyring,
 ): Promise<Access> {
   if (members.length > MAX_NODES || before.lists.length >= MAX_LISTS)
     throw new CodedError(
       'E_FOLDER_LIMIT',
       `a folder can have at most ${MAX_NODES} nodes and additional recovery keys together, and ${MAX_LISTS} access lists`,
     )
-  const { secret, recipient } = identities[0]!
-  const comments = [`${NAME_COMMENT}${name}`, ...(syncsLinks ? [LINKS_COMMENT] : [])]
-  if (isDirect !== undefined) comments.push(`${DIRECT_COMMENT}${isDirect ? 'on' : 'off'}`)
-  if (home !== undefined) comments.push(`${HOME_COMMENT}${home}`)
-  const text = Buffer.from([...comments, ...identities.map(formatIdentity), ''].join('\n'))
+  const { identities, shared } = keyring
+  // Without guests, the current identity opens the keyring.
+  const seed = shared === undefined ? undefined : identityOf().secret
+  const opener = seed === undefined ? identities[0]! : identityOf(secretOfSeed(seed))
+  const settings = settingsOf(keyring)
+  const text = Buffer.from([...settings, ...identities.map(formatIdentity), ''].join('\n'))
   const further = members
     .filter(({ peerId, mark }) => mark !== undefined || before.keys?.some((key) => key.peerId === peerId))
     .map(({ peerId }) => recipientOf(peerId))
+  const sealedFor = ({ peerId, role, mark, isGuest }: Member): Uint8Array => {
+    const recipient = recipientOf(peerId)
+    if (seed === undefined) return encrypt(opener.secret, [recipient], mark)
+    if (role === 'owner') return sealToOwner(seed, recipient)
+    if (isGuest ?? hasGuest(before, peerId)) return sealToGuest(identities, recipient)
+    return encrypt(opener.secret, [recipient], mark)
+  }
+  const forGuests = seed && markWithSettings([...settings, cutKeyLineOf(keyring), ''].join('\n'), identities[0]!)
   const body = listCodec.encode({
     previous: before.hashes.at(-1) ?? null,
     recovery: before.recovery,
-    keyring: await putFile(put, encrypt(text, [before.recovery, recipient, ...further])),
-    members: members.map(({ peerId, role, mark }) => ({
-      peerId,
-      role,
-      sealed: encrypt(secret, [recipientOf(peerId)], mark),
-    })),
+    keyring: await putFile(put, encrypt(text, [before.recovery, opener.recipient, ...further], forGuests)),
+    members: members.map((member) => ({ peerId: member.peerId, role: member.role, sealed: sealedFor(member) })),
   })
   const lists = [...before.lists, { body, signer: signer.publicKey.raw, signature: await sign(signer, DOMAIN, body) }]
   return verifyChain(await putFile(put, chainCodec.encode(lists)), lists)
 }
 
-/** Opens the keyring with the recovery key or with the folder's current identity. */
+function settingsOf({ name, syncsLinks, isDirect, home, shared }: Keyring): string[] {
+  const comments = [`${NAME_COMMENT}${name}`, ...(syncsLinks ? [`${LINKS_COMMENT}on`] : [])]
+  if (isDirect !== undefined) comments.push(`${DIRECT_COMMENT}${isDirect ? 'on' : 'off'}`)
+  if (home !== undefined) comments.push(`${HOME_COMMENT}${home}`)
+  if (shared !== undefined) comments.push(`${SHARED_COMMENT}${shared}`)
+  return comments
+}
+
+const cutKeyLineOf = ({ identities }: Keyring): string =>
+  `${CUT_KEY_COMMENT}${Buffer.from(cutKeyOf(identities.at(-1)!.secret)).toString('base64url')}`
+
+function keyringOf(text: string, identities: readonly Identity[]): Keyring {
+  const lines = text.split('\n')
+  const valueOf = (comment: string) => lines.find((line) => line.startsWith(comment))?.slice(comment.length)
+  const [direct, home, shared, cutKey] = [DIRECT_COMMENT, HOME_COMMENT, SHARED_COMMENT, CUT_KEY_COMMENT].map(valueOf)
+  return {
+    name: lines[0]!.slice(NAME_COMMENT.length),
+    identities,
+    ...(valueOf(LINKS_COMMENT) === 'on' && { syncsLinks: true }),
+    ...(direct && { isDirect: direct === 'on' }),
+    ...(home && { home }),
+    ...(shared && { shared: Number(shared) }),
+    ...(cutKey && { cutKey: Buffer.from(cutKey, 'base64url') }),
+  }
+}
+
+/** Opens the keyring with the recovery key, or with the key that is sealed to the nodes that are no guests. */
 async function openKeyring(get: Get, access: Access, key: Identity): Promise<Keyring> {
   const text = decrypt(await getFile(get, access.keyring), [key]).toString()
-  const name = text.slice(NAME_COMMENT.length, text.indexOf('\n'))
-  const syncsLinks = text.includes(`\n${LINKS_COMMENT}\n`)
-  const direct = ['off', 'on'].find((state) => text.includes(`\n${DIRECT_COMMENT}${state}\n`))
-  const settings = { ...(syncsLinks && { syncsLinks }), ...(direct && { isDirect: direct === 'on' }) }
-  const home = text.split('\n').find((line) => line.startsWith(HOME_COMMENT))
-  return {
-    name,
-    identities: parseIdentities(text),
-    ...settings,
-    ...(home && { home: home.slice(HOME_COMMENT.length) }),
+  return keyringOf(text, parseIdentities(text))
+}
+
+/** Collects the identities that the lists have sealed to a guest. Each is decrypted once, however many lists repeat it. */
+async function openAsGuest(get: Get, access: Access, peerId: string, own: Identity): Promise<Keyring> {
+  const found = new Map<string, Identity>()
+  for (const { body } of access.lists.toReversed()) {
+    const sealed = listCodec.decode(body).members.find((member) => member.peerId === peerId)?.sealed
+    const number = sealed && guestIdentityIn(sealed)
+    if (number !== undefined && !found.has(number)) found.set(number, identityOf(decrypt(sealed!, [own])))
   }
+  const identities = [...found.values()]
+  return keyringOf(settingsIn(await getFile(get, access.keyring), identities[0]!), identities)
 }
 
 /** Opens the keyring with any recovery key. An older owner encrypts only the sealed identity to a further key. */
@@ -201,5 +259,6 @@ export async function openAsNode(get: Get, access: Access, key: Ed25519PrivateKe
       hint: `run "kairos folder share FOLDER ${peerId}" on a device that owns it`,
     })
   const own = identityOfNode(key)
-  return openKeyring(get, access, identityOf(decrypt(member.sealed, [own])))
+  if (hasGuest(access, peerId)) return openAsGuest(get, access, peerId, own)
+  return openKeyring(get, access, identityOf(unsealSecret(member.sealed, own)))
 }

@@ -62,12 +62,16 @@ export function sealChunks(payloadKey: Uint8Array, plain: Uint8Array): Buffer[] 
 export type Allocate = (length: number) => Buffer
 
 /** @param mark - the arguments of a first stanza that has no body */
-export function encrypt(
+export const encrypt = (plain: Uint8Array, recipients: readonly Uint8Array[], mark?: string): Buffer =>
+  encryptWithKey(plain, recipients, mark).file
+
+/** Also returns the payload key, which opens this file alone. */
+export function encryptWithKey(
   plain: Uint8Array,
   recipients: readonly Uint8Array[],
   mark?: string,
   allocate?: Allocate,
-): Buffer {
+): { file: Buffer; key: Buffer } {
   const fileKey = crypto.randomBytes(16)
   const stanzas = recipients.map((recipient) => {
     const { privateKey, publicKey } = crypto.generateKeyPairSync('x25519')
@@ -79,7 +83,8 @@ export function encrypt(
   const header = `${INTRO}\n${stanzas.join('')}---`
   const nonce = crypto.randomBytes(16)
   const head = Buffer.from(`${header} ${base64(macOf(fileKey, header))}\n`)
-  return joined([head, nonce], sealChunks(derive(fileKey, nonce, 'payload'), plain), allocate)
+  const key = derive(fileKey, nonce, 'payload')
+  return { file: joined([head, nonce], sealChunks(key, plain), allocate), key }
 }
 
 /** Frees a buffer that is large and has no other content. Left to V8, a stream of them would keep its collector busy. */
@@ -140,27 +145,31 @@ function unwrap(stanzas: Stanza[], identities: readonly Identity[]): Buffer {
   throw new CodedError('E_FOLDER_KEY', 'the key does not open this folder')
 }
 
+/** The identities to try, or the file's payload key in base64url. */
+export type Keys = readonly Identity[] | string
+
 /** Reads only a file's header. @returns the key that opens this file alone, and the offset of its payload */
-export function payloadOf(bytes: Uint8Array, identities: readonly Identity[]): { key: Buffer; start: number } {
+export function payloadOf(bytes: Uint8Array, keys: Keys): { key: Buffer; start: number } {
   const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   const end = file.subarray(0, MAX_HEADER_BYTES).indexOf('\n--- ')
   const nonceAt = end + 49
   if (end < 0 || file[nonceAt - 1] !== 10 || file.length < nonceAt + 16 + TAG_BYTES) throw damaged('is incomplete')
+  if (typeof keys === 'string') return { key: Buffer.from(keys, 'base64url'), start: nonceAt + 16 }
   const header = file.toString('latin1', 0, end)
   const mac = fromBase64(file.toString('latin1', end + 5, nonceAt - 1))
-  const fileKey = unwrap(parseStanzas(header.split('\n')), identities)
+  const fileKey = unwrap(parseStanzas(header.split('\n')), keys)
   if (!crypto.timingSafeEqual(mac, macOf(fileKey, `${header}\n---`))) throw damaged('has an altered header')
   return { key: derive(fileKey, file.subarray(nonceAt, nonceAt + 16), 'payload'), start: nonceAt + 16 }
 }
 
 /** @throws {CodedError} E_FOLDER_KEY if no identity fits, and E_FOLDER_INVALID if the file is damaged */
-export function decrypt(bytes: Uint8Array, identities: readonly Identity[]): Buffer {
-  return joined([], decryptChunks(bytes, identities))
+export function decrypt(bytes: Uint8Array, keys: Keys): Buffer {
+  return joined([], decryptChunks(bytes, keys))
 }
 
 /** As `decrypt`, without joining the chunks. */
-export function decryptChunks(bytes: Uint8Array, identities: readonly Identity[]): Uint8Array[] {
-  const payload = payloadOf(bytes, identities)
+export function decryptChunks(bytes: Uint8Array, keys: Keys): Uint8Array[] {
+  const payload = payloadOf(bytes, keys)
   const key = keyOf(payload.key)
   return openChunks(bytes.subarray(payload.start), (nonce, sealed) => open(key, nonce, sealed))
 }

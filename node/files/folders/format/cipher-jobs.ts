@@ -1,13 +1,14 @@
 /** The cryptography of folders, as jobs that run in either thread. A job takes its input in parts, which it must not keep. */
 import { createHash } from 'node:crypto'
-import type { Identity } from './age-keys.ts'
-import { decrypt, encrypt, type Allocate } from './age.ts'
+import { decrypt, encryptWithKey, type Allocate, type Keys } from './age.ts'
 import { cut } from './cuts.ts'
 import { putFile } from './unixfs.ts'
 
 /** An encrypted file with the blocks that are to be stored for it. */
 export interface Sealed {
   cid: string
+  /** The payload key, in base64url. */
+  key: string
   blocks: [cid: Uint8Array, bytes: Uint8Array][]
 }
 
@@ -23,9 +24,9 @@ export type ChunkOptions = Parameters<typeof cut>[1] & { recipient?: Uint8Array 
 
 async function seal(plain: Uint8Array, recipient: Uint8Array, allocate?: Allocate): Promise<Sealed> {
   const blocks: Sealed['blocks'] = []
-  const file = encrypt(plain, [recipient], undefined, allocate)
+  const { file, key } = encryptWithKey(plain, [recipient], undefined, allocate)
   const cid = await putFile(async (block, bytes) => void blocks.push([block.bytes, bytes]), file)
-  return { cid, blocks }
+  return { cid, key: key.toString('base64url'), blocks }
 }
 
 export async function* piecesOf(
@@ -85,9 +86,9 @@ export const JOBS = {
   cut: cutter,
   seal: (recipient: Uint8Array) => (parts: Uint8Array[]) => seal(Buffer.concat(parts), recipient),
   open:
-    (identities: readonly Identity[]) =>
+    (keys: Keys) =>
     (parts: Uint8Array[]): Uint8Array =>
-      decrypt(Buffer.concat(parts), identities),
+      decrypt(Buffer.concat(parts), keys),
 }
 
 export type Step<Output = unknown> = (parts: Uint8Array[], isLast: boolean) => Output | Promise<Output>

@@ -11,12 +11,23 @@ const USUAL_PIECES = 4096
 /** The rolling hash depends on this many bytes. */
 const WINDOW_BYTES = 32
 
+interface Cutting {
+  secret: Uint8Array
+  cutKey?: Uint8Array | undefined
+  size: number
+  like: readonly Piece[]
+}
+
 export interface Cut {
   /** These bytes are overwritten when the next cut is asked for. */
   bytes: Buffer
   hash: string
   offset: number
 }
+
+/** The table of the rolling hash. It does not reveal the secret, so a guest may have it. */
+export const cutKeyOf = (secret: Uint8Array): Uint8Array =>
+  new Uint8Array(hkdfSync('sha256', secret, '', 'kairos/folder-cuts/1', 1024))
 
 export const hashOfPiece = (bytes: Uint8Array): string => hash('sha256', bytes, 'base64url')
 
@@ -95,17 +106,16 @@ function fixedCutsOf(pieces: readonly Piece[]): Map<number, number> {
 
 /**
  * Cuts content of about `size` bytes, and keeps the cuts of `like` while they match. The rolling hash is keyed with
- * `secret`, so a host cannot recognise a known file by the lengths of its pieces.
+ * `cutKey`, or else with that of `secret`, so a host cannot recognise a known file by the lengths of its pieces.
  */
 export async function* cut(
   content: AsyncIterable<Uint8Array>,
-  { secret, size, like }: { secret: Uint8Array; size: number; like: readonly Piece[] },
+  { secret, cutKey, size, like }: Cutting,
 ): AsyncGenerator<Cut> {
   const chunks = content[Symbol.asyncIterator]()
   const unread = new Unread(chunks)
   let table: Int32Array | undefined
-  const gear = (): Int32Array =>
-    (table ??= new Int32Array(hkdfSync('sha256', secret, '', 'kairos/folder-cuts/1', 1024)))
+  const gear = (): Int32Array => (table ??= new Int32Array(Uint8Array.from(cutKey ?? cutKeyOf(secret)).buffer))
   const [numbers, fixed] = [new Map(like.map((piece, index) => [piece.hash, index])), fixedCutsOf(like)]
   const usual = MIB * Math.min(8, 2 ** Math.ceil(Math.log2(Math.max(1, size / USUAL_PIECES / MIB))))
   let expected = 0

@@ -1,8 +1,7 @@
 /** Jobs that read or write an open file themselves. They use its descriptor only during a step. */
 import { createCipheriv, createHash } from 'node:crypto'
 import { readSync } from 'node:fs'
-import type { Identity } from './age-keys.ts'
-import { decryptChunks, free } from './age.ts'
+import { decryptChunks, free, type Keys } from './age.ts'
 import { JOBS, piecesOf, type ChunkOptions, type CutPiece, type Step } from './cipher-jobs.ts'
 import { FileFiller } from './file-filler.ts'
 
@@ -91,10 +90,10 @@ function cutFile({ reading, cutting }: { reading: Reading; cutting: ChunkOptions
   }
 }
 
-/** Each step but the last takes the leaves of one piece. It writes nothing beyond `size`. */
-function writeFile({ fd, size: most, identities }: { fd: number; size: number; identities: readonly Identity[] }) {
+/** Each step but the last takes the leaves of one piece, which its entry of `keys` opens. It writes nothing beyond `size`. */
+function writeFile({ fd, size: most, keys }: { fd: number; size: number; keys: readonly Keys[] }) {
   const [hash, filler] = [createHash('sha256'), new FileFiller(fd, most)]
-  let [size, joined] = [0, Buffer.alloc(0)]
+  let [size, joined, piece] = [0, Buffer.alloc(0), 0]
   return (leaves: Uint8Array[], isLast: boolean): Omit<Digests, 'checksum'> => {
     if (isLast) {
       filler.end()
@@ -105,7 +104,7 @@ function writeFile({ fd, size: most, identities }: { fd: number; size: number; i
     let end = 0
     // `set` would copy from shared memory in small atomic steps.
     for (const leaf of leaves) if (leaf.length > 0) joined.fill(leaf, end, (end += leaf.length))
-    for (const chunk of decryptChunks(joined.subarray(0, length), identities)) {
+    for (const chunk of decryptChunks(joined.subarray(0, length), keys[piece++]!)) {
       if ((size += chunk.length) > most) break
       hash.update(chunk)
       filler.append(chunk)

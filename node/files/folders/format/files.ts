@@ -97,7 +97,7 @@ export async function writePiecesTo(
   pieces: readonly Piece[],
   { fd, size, onBytes }: FileTarget,
 ): Promise<{ size: number; hash: string }> {
-  const job = begin('writeFile', { fd, size, identities }, size)
+  const job = begin('writeFile', { fd, size, keys: pieces.map(({ key }) => key ?? identities) }, size)
   const steps: Promise<void>[] = []
   let written = 0
   const write = async (leaves: Uint8Array[]): Promise<void> => {

@@ -2,6 +2,7 @@
 export {
   MAX_LISTS,
   countListsBefore,
+  hasGuest,
   openAsNode,
   openWithKey,
   roleOf,
@@ -14,6 +15,7 @@ export {
 export { formatIdentity, identityOf } from './age-keys.ts'
 export { cutFile, hashFile, STREAMED_FROM_BYTES, writePiecesTo, type FileTarget, type LargeFile } from './files.ts'
 export { bindingOf, markAgain, markOf, peerIdOfKey } from './further-keys.ts'
+export { GUEST_FORMAT } from './guest-keys.ts'
 export { proveKey, provenKeys, type KeyProof } from './key-proof.ts'
 export { findKeys } from './key-text.ts'
 export { linkIdOf, linkRootCodec, openLabel, sealLabel, writeLink } from './link.ts'

@@ -5,11 +5,12 @@ import { CID } from 'multiformats/cid'
 import { code as RAW } from 'multiformats/codecs/raw'
 import { z } from 'zod'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
-import type { Keyring } from './access.ts'
-import { decrypt, encrypt, payloadOf, sealChunks } from './age.ts'
+import { sharedIdentitiesOf, type Keyring } from './access.ts'
+import { decrypt, encrypt, sealChunks } from './age.ts'
 import { MAX_PIECES } from './cuts.ts'
 import type { FileEntry } from './listing.ts'
-import { leavesOf, putBlock, type Blocks } from './unixfs.ts'
+import { getPayload } from './sealed.ts'
+import { putBlock, type Blocks } from './unixfs.ts'
 
 const MAX_LABEL_CHARS = 240
 const HEADERS_AT_ONCE = 8
@@ -37,15 +38,15 @@ export const linkRootCodec = defineCodec(
 /** @returns the root's CID, and the manifest's CID and key, which make up the link's address */
 export async function writeLink(
   { get, put }: Blocks,
-  { identities }: Keyring,
+  keyring: Keyring,
   name: string,
   { size, pieces }: FileEntry,
 ): Promise<{ root: string; cid: string; key: string }> {
   const manifest: Manifest = { v: 1, name, size, pieces: [] }
   for (let from = 0; from < pieces.length; from += HEADERS_AT_ONCE) {
-    const batch = pieces.slice(from, from + HEADERS_AT_ONCE).map(async ({ cid, hash }) => {
-      const { key, start } = payloadOf(await get((await leavesOf(get, cid))[0]!), identities)
-      return [key.toString('base64url'), hash, start] satisfies Manifest['pieces'][number]
+    const batch = pieces.slice(from, from + HEADERS_AT_ONCE).map(async ({ cid, hash, key: listed }) => {
+      const { key, start } = await getPayload(get, listed ?? sharedIdentitiesOf(keyring), cid)
+      return [key, hash, start] satisfies Manifest['pieces'][number]
     })
     manifest.pieces.push(...(await Promise.all(batch)))
   }

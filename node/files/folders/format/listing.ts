@@ -12,6 +12,8 @@ export interface Piece {
   hash: string
   /** The plaintext's length. It is absent from a file's last piece, and from a piece of 16 MiB. */
   size?: number
+  /** The payload key in base64url, for the guests that lack the piece's identity. */
+  key?: string
 }
 
 export interface FileEntry {
@@ -50,8 +52,8 @@ const PART = /^part\/(\w+)\/([0-9a-f])\/(\d{1,9})\/(\d{1,9})$/
 /** A private entry has one of two marks: a suffix of a file's last hash, or a 0 before a count. */
 const PRIVATE_FILE = /(?<=[\w-]{43})-private$/
 const PRIVATE_DIRECTORY = /^0\d/
-/** It also reads past the length that follows a piece's hash. */
-const SIZED_PIECE = /^([\w-]{43})_([1-9]\d{0,7})$/
+/** A piece's length and its key may follow its hash. */
+const PIECE = /^([\w-]{43})(?:_([1-9]\d{0,7}))?(?:_k([\w-]{43}))?$/
 
 export const isName = (name: string): boolean =>
   !['', '.', '..'].includes(name) && !name.includes('/') && !name.includes('\0') && name.isWellFormed()
@@ -65,7 +67,9 @@ function lineOf(name: string, entry: Entry): string {
   const { pieces, size, mtimeMs, executable, hash } = entry
   const cids = pieces.map(({ cid }) => cid).join(' ')
   const hashes = pieces
-    .map((piece) => (piece.size === undefined ? piece.hash : `${piece.hash}_${piece.size}`))
+    .map(
+      (piece) => `${piece.hash}${piece.size === undefined ? '' : `_${piece.size}`}${piece.key ? `_k${piece.key}` : ''}`,
+    )
     .join(' ')
   const mark = entry.isPrivate ? '-private' : ''
   return `${entry.isLink ? 'link' : 'file'}/${cids}/${escaped(name)}/${size}/${Math.round(mtimeMs)}/${executable ? 'x' : '-'}/${hash}/${hashes}${mark}\n`
@@ -77,8 +81,9 @@ export function encodeListing({ entries, parts }: Listing): Buffer {
 }
 
 function pieceOf(cid: string, field = ''): Piece {
-  const [, hash, size] = SIZED_PIECE.exec(field) ?? []
-  return hash === undefined || Number(size) > MAX_PIECE_BYTES ? { cid, hash: field } : { cid, hash, size: Number(size) }
+  const [, hash, size, key] = PIECE.exec(field) ?? []
+  if (hash === undefined || Number(size) > MAX_PIECE_BYTES) return { cid, hash: field }
+  return { cid, hash, ...(size && { size: Number(size) }), ...(key && { key }) }
 }
 
 function entryOf(line: string): [name: string, entry: Entry] {

@@ -11,6 +11,8 @@ const AHEAD_BYTES = 8 * 1_048_576
 const MAX_AHEAD_PIECES = 8
 const HELD_BYTES = 65_536
 
+type Stored = Pick<Piece, 'cid' | 'key'>
+
 /** A file on this device that probably has some of the pieces that are to be read. */
 export interface SimilarFile {
   size: number
@@ -23,8 +25,8 @@ export interface CutContent extends AsyncIterable<Uint8Array> {
   cut?: (cutting: ChunkOptions) => AsyncIterable<CutPiece>
 }
 
-/** The oldest identity outlasts every change of access, so the cuts do too. */
-const secretOf = ({ identities }: Keyring): Uint8Array => identities.at(-1)!.secret
+/** The oldest identity outlasts every change of access, so the cuts do too. A guest has only the key that is derived from it. */
+const cutKeysOf = ({ identities, cutKey }: Keyring) => ({ secret: identities.at(-1)!.secret, cutKey })
 
 /** Reads the next chunk while the one before it is cut. */
 async function* cutInThread(content: AsyncIterable<Uint8Array>, cutting: ChunkOptions): AsyncGenerator<CutPiece> {
@@ -59,18 +61,18 @@ export async function writePieces(
   previous: readonly Piece[] = [],
   size = 0,
 ): Promise<Piece[]> {
-  const known = new Map(previous.map(({ hash, cid }) => [hash, Promise.resolve(cid)]))
-  const pieces: { stored: Promise<string>; hash: string; size: number }[] = []
+  const known = new Map<string, Promise<Stored>>(previous.map((piece) => [piece.hash, Promise.resolve(piece)]))
+  const pieces: { stored: Promise<Stored>; hash: string; size: number }[] = []
   let [awaited, aheadBytes] = [0, 0]
-  const store = async (sealed: Sealed): Promise<string> => {
+  const store = async (sealed: Sealed): Promise<Stored> => {
     const cid = await putSealed(put, sealed)
     // The leaves of a piece share one buffer.
     const { buffer } = sealed.blocks[0]![1]
     if (content.cut !== undefined) giveBack(buffer as ArrayBuffer)
-    return cid
+    return keyring.shared === undefined ? { cid } : { cid, key: sealed.key }
   }
   try {
-    const cutting = { secret: secretOf(keyring), size, like: previous, recipient: keyring.identities[0]!.recipient }
+    const cutting = { ...cutKeysOf(keyring), size, like: previous, recipient: keyring.identities[0]!.recipient }
     for await (const { hash, size: length, sealed } of content.cut?.(cutting) ?? cutInThread(content, cutting)) {
       const stored = known.get(hash) ?? store(sealed!)
       // A failure is thrown when its piece is awaited.
@@ -84,18 +86,17 @@ export async function writePieces(
     await Promise.allSettled(pieces.slice(awaited).map(({ stored }) => stored))
   }
   return Promise.all(
-    pieces.map(async ({ stored, hash, size }, index) => ({
-      cid: await stored,
-      hash,
-      ...(index < pieces.length - 1 && size < MAX_PIECE_BYTES && { size }),
-    })),
+    pieces.map(async ({ stored, hash, size }, index) => {
+      const { cid, key } = await stored
+      return { cid, hash, ...(index < pieces.length - 1 && size < MAX_PIECE_BYTES && { size }), ...(key && { key }) }
+    }),
   )
 }
 
 /** Maps the hash of each piece of a similar file to its place. A file that cannot be read only saves no transfer. */
 async function placesIn(similar: SimilarFile, keyring: Keyring, like: readonly Piece[]) {
   const places = new Map<string, [offset: number, length: number]>()
-  const cuts = cutInThread(similar.content(), { secret: secretOf(keyring), size: similar.size, like })
+  const cuts = cutInThread(similar.content(), { ...cutKeysOf(keyring), size: similar.size, like })
   try {
     for await (const { hash, offset, size } of cuts) places.set(hash, [offset, size])
   } catch {
@@ -112,11 +113,11 @@ export async function* readPieces(
   similar?: SimilarFile,
 ): AsyncGenerator<Uint8Array> {
   const places = similar !== undefined && pieces.length > 1 ? await placesIn(similar, keyring, pieces) : undefined
-  const read = async ({ cid, hash }: Piece): Promise<Uint8Array> => {
+  const read = async ({ cid, hash, key }: Piece): Promise<Uint8Array> => {
     const place = places?.get(hash)
     const own = place && (await similar!.slice(...place).catch(() => undefined))
     const isSame = own !== undefined && (await runOnce('hash', 'base64url', [own])) === hash
-    return isSame ? own : getDecrypted(get, keyring, cid)
+    return isSame ? own : getDecrypted(get, key ?? keyring.identities, cid)
   }
   yield* readAhead(pieces, read)
 }

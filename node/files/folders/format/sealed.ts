@@ -1,9 +1,10 @@
 /** Stores, reads and hashes content with the help of the cipher thread. */
 import { CID } from 'multiformats/cid'
 import type { Keyring } from './access.ts'
+import { payloadOf, type Keys } from './age.ts'
 import type { Sealed } from './cipher-jobs.ts'
 import { begin, beginHere, runOnce, WORTH_BYTES, type Job } from './cipher-thread.ts'
-import { getLeaves, type Get, type Put } from './unixfs.ts'
+import { getLeaves, leavesOf, type Get, type Put } from './unixfs.ts'
 
 export async function putSealed(put: Put, { cid, blocks }: Sealed): Promise<string> {
   // Every write must have ended before the caller gives up its lease.
@@ -15,9 +16,15 @@ export async function putSealed(put: Put, { cid, blocks }: Sealed): Promise<stri
 export const putEncrypted = async (put: Put, { identities }: Keyring, plain: Uint8Array): Promise<string> =>
   putSealed(put, await runOnce('seal', identities[0]!.recipient, [plain]))
 
-export async function getDecrypted(get: Get, { identities }: Keyring, cid: string): Promise<Buffer> {
-  const plain = await runOnce('open', identities, await getLeaves(get, cid))
+export async function getDecrypted(get: Get, keys: Keys, cid: string): Promise<Buffer> {
+  const plain = await runOnce('open', keys, await getLeaves(get, cid))
   return Buffer.from(plain.buffer, plain.byteOffset, plain.length)
+}
+
+/** Reads the first leaf of a stored file. @returns the key that opens this file alone, and the offset of its payload */
+export async function getPayload(get: Get, keys: Keys, cid: string): Promise<{ key: string; start: number }> {
+  const { key, start } = payloadOf(await get((await leavesOf(get, cid))[0]!), keys)
+  return { key: key.toString('base64url'), start }
 }
 
 /** Passes content on, and then calls `onEnd` with its SHA-256 in hexadecimal. A small file is hashed in this thread. */

@@ -1,9 +1,11 @@
 /** The encrypted directories of a version. A wide directory is split into parts, so that an edit rewrites little. */
 import { hash } from 'node:crypto'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
-import type { Keyring } from './access.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
+import { sharedIdentitiesOf, type Keyring } from './access.ts'
+import type { Identity } from './age-keys.ts'
 import { decodeListing, encodeListing, isName, type Entry, type FileEntry, type Listing, type Part } from './listing.ts'
-import { getDecrypted, putEncrypted } from './sealed.ts'
+import { getDecrypted, getPayload, putEncrypted } from './sealed.ts'
 import { getEntry, invalid, putDirectory, type Blocks } from './unixfs.ts'
 
 const LIST = 'list.age'
@@ -12,6 +14,9 @@ const MAX_FILES = 250_000
 const MAX_ENTRIES = 50_000
 const MAX_LEVELS = 64
 const MAX_PART_LEVELS = 16
+const HEADERS_AT_ONCE = 8
+/** Below this depth, directories are encrypted again one by one, which bounds the listings in memory. */
+const PARALLEL_LEVELS = 2
 
 export interface TreeChange {
   path: string
@@ -77,13 +82,25 @@ function byDigit<T>(named: Map<string, T>, level: number): [string, Map<string, 
   return Array.from(groups, ([digit, group]) => [digit, new Map(group)])
 }
 
+/** What an entry hides from this device stays hidden from a guest too, and must not prevent an invitation. */
+function passOverUnreadable(error: unknown): undefined {
+  if (!['E_FOLDER_KEY', 'E_FOLDER_INVALID'].includes(codeOf(error))) throw error
+}
+
 export class Tree {
   readonly #blocks: Blocks
   readonly #keyring: Keyring
+  /**
+   * Whatever is synced or encrypted again is read only with these. A guest that writes could otherwise link a directory
+   * or a piece of the past into the tree, and have an owner decrypt it.
+   */
+  readonly #shared: readonly Identity[]
+  readonly #headers = new Semaphore(HEADERS_AT_ONCE)
 
   constructor(blocks: Blocks, keyring: Keyring) {
     this.#blocks = blocks
     this.#keyring = keyring
+    this.#shared = sharedIdentitiesOf(keyring)
   }
 
   /**
@@ -93,13 +110,17 @@ export class Tree {
    */
   list(directory: string, onLost?: (files: number) => void, sought?: readonly string[]): Promise<Named[]> {
     const hashes = sought?.map(digitsOf)
-    return this.#list(directory, (prefix) => hashes?.some((digits) => digits.startsWith(prefix)) ?? true, onLost)
+    const isWanted = (prefix: string): boolean => hashes?.some((digits) => digits.startsWith(prefix)) ?? true
+    return this.#list(directory, this.#keyring.identities, isWanted, onLost)
   }
 
-  /** Reads only the parts that differ from those of an earlier listing of the directory. @throws as `list` */
+  /**
+   * Reads only the parts that differ from those of an earlier listing of the directory, which must belong to a version with
+   * this keyring. @throws as `list`
+   */
   async listChanges(directory: string, before: PartCids = new Map()): Promise<ListedChanges<Entry>> {
     const [parts, kept] = [new Map<string, string>(), new Set<string>()]
-    const entries = await this.#list(directory, (prefix, cid) => {
+    const entries = await this.#list(directory, this.#shared, (prefix, cid) => {
       parts.set(prefix, cid)
       if (before.get(prefix) === cid) kept.add(prefix)
       return !kept.has(prefix)
@@ -114,12 +135,13 @@ export class Tree {
 
   async #list(
     directory: string,
+    identities: readonly Identity[],
     isWanted: (prefix: string, cid: string) => boolean,
     onLost?: (files: number) => void,
   ): Promise<Named[]> {
     const found: Named[] = []
     const visit = async (cid: string, prefix: string): Promise<void> => {
-      const { entries, parts } = await this.#read(cid)
+      const { entries, parts } = await this.#read(cid, identities)
       // A part that is empty or holds another part's names could be linked many times, which would never end.
       const isMisplaced = (): boolean => entries.keys().some((name) => !digitsOf(name).startsWith(prefix))
       if (prefix !== '' && (entries.size + parts.size === 0 || prefix.length > MAX_PART_LEVELS || isMisplaced()))
@@ -151,10 +173,55 @@ export class Tree {
     return cid
   }
 
-  async #read(directory: string): Promise<Listing> {
+  /** Gives each piece of a file its key, so that the file can be read without an identity. */
+  async withKeys(file: FileEntry): Promise<FileEntry> {
+    const pieces = file.pieces.map(async (piece) => {
+      if (piece.key !== undefined) return piece
+      const read = () => getPayload(this.#blocks.get, this.#shared, piece.cid).catch(passOverUnreadable)
+      const payload = await this.#headers.run(read)
+      return payload === undefined ? piece : { ...piece, key: payload.key }
+    })
+    return { ...file, pieces: await Promise.all(pieces) }
+  }
+
+  /**
+   * Writes every listing again for the newest identity of `next`, with the keys of its pieces. The pieces stay as they are.
+   *
+   * @param done - the directories that were written already for that identity, by their former CIDs
+   * @returns the new top directory
+   */
+  async reseal(root: string, next: Keyring, done = new Map<string, Promise<string>>()): Promise<string> {
+    // After a failure nothing more is fetched, and the call ends when all writes have, because they need the caller's lease.
+    const failure = new AbortController()
+    const get: Blocks['get'] = async (cid) => (failure.signal.throwIfAborted(), this.#blocks.get(cid))
+    const [source, target] = [new Tree({ ...this.#blocks, get }, this.#keyring), new Tree(this.#blocks, next)]
+    const all = async (tasks: Promise<unknown>[]): Promise<void> => {
+      await Promise.all(tasks.map((task) => task.catch((error: unknown) => failure.abort(error))))
+      failure.signal.throwIfAborted()
+    }
+    const rewrite = async (cid: string, depth: number, level: number): Promise<string> => {
+      const listing = await (depth === 0 ? source.#read(cid) : source.#read(cid).catch(passOverUnreadable))
+      if (listing === undefined) return cid
+      const { entries, parts } = listing
+      const below = [
+        ...entries.values().flatMap((entry) => (entry.kind === 'file' ? [] : [[entry, 0] as const])),
+        ...parts.values().map((part) => [part, level + 1] as const),
+      ].map(([child, childLevel]) => async () => {
+        child.cid = await done.getOrInsertComputed(child.cid, () => rewrite(child.cid, depth + 1, childLevel))
+      })
+      const files = entries.entries().flatMap(([name, entry]) => (entry.kind === 'file' ? [{ name, entry }] : []))
+      await all([...files].map(async ({ name, entry }) => entries.set(name, await source.withKeys(entry))))
+      if (depth < PARALLEL_LEVELS) await all(below.map((visit) => visit()))
+      else for (const visit of below) await visit()
+      return (await target.#write(listing, level)).cid
+    }
+    return rewrite(root, 0, 0)
+  }
+
+  async #read(directory: string, identities = this.#shared): Promise<Listing> {
     const list = await getEntry(this.#blocks.get, directory, LIST)
     if (list === undefined) throw invalid('a directory has no listing')
-    return decodeListing(await getDecrypted(this.#blocks.get, this.#keyring, list))
+    return decodeListing(await getDecrypted(this.#blocks.get, identities, list))
   }
 
   async #edit(cid: string | undefined, edits: Map<string, Edit>, level: number): Promise<Part> {

@@ -1,4 +1,4 @@
-/** Keeps what each device of a folder last said about its progress. A report is shown to people, and decides nothing. */
+/** Keeps what each device of a folder last said about its progress. Nothing is deleted because of a report. */
 import type { Tree } from '../../../../consensus/cell-state/index.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'

@@ -24,6 +24,8 @@ const report = z.object({
   state: z.enum(['syncing', 'in sync', 'incomplete', 'paused', 'failed', 'left']),
   skipped: z.int().min(0),
   isPartial: z.boolean(),
+  /** The newest form of a folder that the device can open. It is absent for the first. */
+  format: z.int().optional(),
 })
 export type DeviceReport = z.infer<typeof report>
 

@@ -50,11 +50,11 @@ export class Invitations {
     signal: AbortSignal,
   ): ReturnType<InviteToFolder> {
     const { api, membership } = this.#node
-    // The dry run refuses a device that does not own the folder.
+    // The dry run refuses a device that does not own the folder, and a guest for which the folder is not ready.
     const self = membership.self.peerId
     const { document } = await api.call(
       shareFolder,
-      { name: folder, node: self, dryRun: true },
+      { name: folder, node: self, as, dryRun: true },
       { caller: OWNER, signal },
     )
     const mark = `folder.sync:invitation-${randomBytes(16).toString('hex')}`
