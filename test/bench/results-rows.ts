@@ -184,7 +184,7 @@ export const SECTIONS: Record<string, Section> = {
       ],
     ],
     method:
-      'Two owners have one node each, on loopback. A change is made over HTTP while the chain rests, and the other owner asks every 5 ms until it gets the new version. It then reads 50 times in a row.',
+      'Two owners have one node each, on loopback. A change is made over HTTP while the chain rests, and the other owner asks every 5 ms until it gets the new version, which for a name includes its content. It then reads 50 times in a row.',
   },
   bigversions: {
     rows: listVersionRows(200_000),

@@ -47,14 +47,14 @@ export class HaltInquiry {
 
   /** Brings the chain's knowledge of a halt up to date. It never rejects. */
   async ask(): Promise<void> {
-    if (this.#isValidator(this.#node.network.libp2p.peerId) || performance.now() - this.#askedAt < REUSED_MS) return
+    if (this.#isValidator(this.#node.privateKey) || performance.now() - this.#askedAt < REUSED_MS) return
     await (this.#asking ??= this.#ask().finally(() => (this.#asking = undefined)))
   }
 
   /** Answers a peer. Of what others say, only a validator's fresh answer is passed on, so that no rumour can circle. */
   async answer(): Promise<HaltReport | null> {
-    const { chain, network } = this.#node
-    if (this.#isValidator(network.libp2p.peerId)) return chain.describeHalt()
+    const { chain, privateKey } = this.#node
+    if (this.#isValidator(privateKey)) return chain.describeHalt()
     if (this.#connectedValidators().length === 0) return this.#describeIsolation()
     await this.ask()
     return performance.now() - this.#askedAt < REUSED_MS ? (this.#report ?? null) : null
@@ -105,7 +105,7 @@ export class HaltInquiry {
     return this.#node.network.libp2p.getPeers().filter((peer) => this.#isValidator(peer))
   }
 
-  #isValidator({ publicKey }: PeerId): boolean {
+  #isValidator({ publicKey }: Pick<PeerId, 'publicKey'>): boolean {
     return publicKey !== undefined && powerOf(this.#node.chain.state.validators, publicKey.raw) > 0
   }
 }

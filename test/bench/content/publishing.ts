@@ -49,8 +49,9 @@ async function openOwners(stage: Stage, bin: string) {
   }
   return {
     async name() {
-      const cid = (await stage.did('alpha', ['add', '-Q', '-', '--pin'], { bin, input: randomUUID() })).trim()
-      return measure(['names/set', { name: 'news', cid, share: ['beta'] }], 'names/get?name=alpha/news', cid)
+      const input = randomUUID()
+      const cid = (await stage.did('alpha', ['add', '-Q', '-', '--pin'], { bin, input })).trim()
+      return measure(['names/set', { name: 'news', cid, share: ['beta'] }], 'cat?path=@alpha/news', input)
     },
     key(value = randomUUID()) {
       return measure(['kv/put', { key: 'shared/news', value }], 'kv/get?key=shared/news&cell=alpha', value)

@@ -91,7 +91,6 @@ async function featuresOf(
     ...node,
     chain: {
       summary: () => CHAIN,
-      inquire: async () => undefined,
       async *epochs() {},
       observe: {},
       trust: { confidence: async () => 'confirmed' },
