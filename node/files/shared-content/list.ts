@@ -15,7 +15,7 @@ export function* listSharedContent({ cellState, clock }: NodeContext): Generator
   for (const pin of pins(tree)) for (const grant of grantsOn(tree, pin, clock.latest())) yield* rowsOf(tree, pin, grant)
 }
 
-/** Lists the pins that are shared with a cell. */
+/** Lists the pins that are shared with a cell, with the names of their files. The label of a pin stays in its cell. */
 export function* listOffered({ cellState, clock }: NodeContext, cell: string): Generator<Offer> {
   const { tree } = cellState!
   for (const { name, audience } of sharesOfKind(tree, 'pin')) {
@@ -25,7 +25,7 @@ export function* listOffered({ cellState, clock }: NodeContext, cell: string): G
     // Content that is also kept for something else may have its name from there, and that name is private.
     const isPlain =
       Object.keys(added).length <= 1 && claimsOn(tree, pin).every(({ by }) => by === OWNER || by === VERSIONS)
-    const label = isPlain && (pin.name || fileName)
+    const label = isPlain && fileName
     yield { kind: 'pin', name, ...(label && { label }) }
   }
 }

@@ -13,7 +13,7 @@ import type { Caller } from '../../base/http/caller.ts'
 import { callCell } from '../calls/index.ts'
 import { INBOX } from './feature.ts'
 import { listOffers, MAX_OFFERS, type OfferList } from './peer-routes.ts'
-import type { Received, ReceivedRow } from './routes.ts'
+import type { Received, ReceivedRow } from './received.ts'
 
 const CELL_WAIT_MS = 3000
 /** Further new shares of one list appear only in the status, so that no cell can fill the journal. */

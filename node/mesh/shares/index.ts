@@ -12,7 +12,7 @@ export {
   type Share,
 } from './commands.ts'
 export { sharing } from './feature.ts'
-export { received } from './routes.ts'
+export { received } from './received.ts'
 export { receivedText } from './received-text.ts'
 export { shareParam, shareRights } from './params.ts'
 export { parseAudience, setShare } from './set-share.ts'

@@ -1,6 +1,6 @@
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
-import type { Received } from './routes.ts'
+import type { Received } from './received.ts'
 
 /** The part of a list that shows what other cells share with this one. It is empty if they share nothing. */
 export function receivedText({ rows, silent, partial }: Received, width?: number): string {

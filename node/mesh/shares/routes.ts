@@ -3,6 +3,7 @@ import { commandShape } from '../../base/host/findings.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { MAX_CELLS } from './commands.ts'
 import { shareParam } from './params.ts'
+import { received } from './received.ts'
 
 const shareRow = z
   .object({
@@ -19,28 +20,6 @@ const shareRow = z
   })
   .meta({ id: 'ShareRow' })
 export type ShareRow = z.output<typeof shareRow>
-
-const receivedRow = z
-  .object({
-    cell: z.string().describe('The cell that shares it'),
-    kind: z.string(),
-    name: z.string(),
-    label: z.string().nullable().describe('Another name, such as that of a file or a folder'),
-    read: z.string().nullable().describe('The command that reads it'),
-    reading: commandShape.nullable().describe('The same command, as its verb and arguments'),
-    isWritable: z.literal(true).exactOptional().describe('A node of this cell may change it too'),
-  })
-  .meta({ id: 'ReceivedRow' })
-export type ReceivedRow = z.output<typeof receivedRow>
-
-export const received = z
-  .object({
-    rows: z.array(receivedRow),
-    silent: z.array(z.string()).describe('The cells that did not answer'),
-    partial: z.array(z.string()).describe('The cells that share more than is listed'),
-  })
-  .meta({ id: 'ReceivedShares' })
-export type Received = z.output<typeof received>
 
 export const listShares = defineRoute({
   method: 'GET',

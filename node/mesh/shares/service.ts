@@ -18,8 +18,9 @@ import { Inbox } from './inbox.ts'
 import { narrow } from './narrow.ts'
 import { offersTo, tellPartners } from './offers.ts'
 import { listOffers, readAudiences, setAudience, tellOffers } from './peer-routes.ts'
+import type { Received } from './received.ts'
 import { confirmCells, confirmOpenings } from './restored.ts'
-import { confirmShares, endShare, listShares, shareAll, type Received, type ShareRow } from './routes.ts'
+import { confirmShares, endShare, listShares, shareAll, type ShareRow } from './routes.ts'
 import { parseAudience, setShare } from './set-share.ts'
 
 /** An honest cell tells its list at most once a second, and seldom that often. */
