@@ -72,6 +72,8 @@ export class StateReader {
   }
 
   isConnected(cell: string): boolean {
+    const asked = this.#asked.get(cell)
+    if (asked !== undefined && this.#isConnected(asked.peer)) return true
     return fullNodesOf(this.#node, cell).some((peer) => this.#isConnected(peer))
   }
 

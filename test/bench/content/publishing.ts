@@ -43,9 +43,12 @@ async function openOwners(stage: Stage, bin: string) {
     const began = performance.now()
     await call('alpha', ...write)
     while (!(await call('beta', question)).includes(value)) await delay(LOOK_MS)
-    const published = performance.now()
+    const publish = performance.now() - began
+    // The epochs that attest the change would otherwise run beside the reads.
+    await delay(REST_MS)
+    const rested = performance.now()
     for (let count = 0; count < READS; count++) await call('beta', question)
-    return { publish: published - began, read: (performance.now() - published) / READS }
+    return { publish, read: (performance.now() - rested) / READS }
   }
   return {
     async name() {
