@@ -110,6 +110,7 @@ async function featuresOf(
     },
     content: {
       stored: async () => undefined,
+      guardOf: () => undefined,
       has: async () => false,
       space: async () => ({ freeBytes: 2 ** 40, totalBytes: 2 ** 40 }),
       ...GLYPH_CONTENT,
