@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { afterSending } from '../host/block-buffers.ts'
+import { inParts, LARGE_ANSWER_BYTES } from './unread-answers.ts'
 
 /** How long a client may keep sending after a refusal, so that it has time to read the error. */
 const LINGER_MS = 500
@@ -27,9 +28,12 @@ export class Reply {
 export async function send({ status, headers, body }: Reply, outgoing: ServerResponse): Promise<void> {
   if (!outgoing.req.readableEnded) outgoing.once('finish', () => discardRest(outgoing.req))
   if (body === undefined) outgoing.writeHead(status, headers).end()
-  else if (typeof body === 'string' || body instanceof Uint8Array)
-    outgoing.writeHead(status, { 'content-length': Buffer.byteLength(body), ...headers }).end(body)
-  else await sendStream(body, outgoing.writeHead(status, headers))
+  else if (typeof body === 'string' || body instanceof Uint8Array) {
+    const length = Buffer.byteLength(body)
+    outgoing.writeHead(status, { 'content-length': length, ...headers })
+    if (length < LARGE_ANSWER_BYTES) outgoing.end(body)
+    else await sendStream(inParts(typeof body === 'string' ? Buffer.from(body) : body, outgoing), outgoing)
+  } else await sendStream(body, outgoing.writeHead(status, headers))
 }
 
 async function sendStream(chunks: AsyncIterable<Chunk>, outgoing: ServerResponse): Promise<void> {

@@ -1,12 +1,8 @@
 import type { CID } from 'multiformats/cid'
+import { code as RAW } from 'multiformats/codecs/raw'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import {
-  MAX_BLOCK_BYTES,
-  MAX_READ_AHEAD_BLOCKS,
-  MAX_STARTED_FACTOR,
-  MIN_READ_AHEAD_BLOCKS,
-  READ_AHEAD_BYTES,
-} from './constants.ts'
+import { MAX_STARTED_FACTOR } from './constants.ts'
+import { ReadAhead } from './read-ahead.ts'
 
 /** Gives the checked bytes of a block, from here or from the mesh. */
 export interface GetBlock {
@@ -40,14 +36,13 @@ export interface Visited<Context, Output> {
 export type Visitor<Context, Output> = (bytes: Uint8Array, visit: Visit<Context>) => Visited<Context, Output>
 
 interface Pending<Context> extends Visit<Context> {
-  bytes?: Promise<Uint8Array>
+  bytes?: Promise<Uint8Array> | undefined
 }
 
 /**
- * Visits a DAG depth first, parents before children, reading ahead of the consumer by about
- * READ_AHEAD_BYTES: a far reader is fast, a slow one holds few blocks in memory (the exporter of
- * ipfs-unixfs reads a whole file for it). What was read ahead waits while new children come before
- * it, so there may be MAX_STARTED_FACTOR times as many blocks of both.
+ * Visits a DAG depth first, parents before children, and reads ahead of the consumer as far as `read-ahead.ts` allows. The
+ * exporter of ipfs-unixfs would read a whole file for a slow consumer. What was read ahead waits while new children come
+ * before it, so there may be MAX_STARTED_FACTOR times as many blocks of both. `get` may be called twice for a block.
  */
 export async function* traverse<Context, Output>(
   root: Visit<Context>,
@@ -56,45 +51,45 @@ export async function* traverse<Context, Output>(
   const abandoned = new AbortController()
   const signal = anySignal([options.signal, abandoned.signal])
   const stack: Pending<Context>[] = [{ ...root }]
-  let started = 0
-  const ahead = new ReadAhead()
+  const started = new Set<Pending<Context>>()
+  using ahead = new ReadAhead(() => {
+    for (const pending of started) {
+      // Nobody else has seen the bytes of a leaf, whereas a node may come from a cache.
+      if (pending.cid.code === RAW) pending.bytes!.then(options.get.release).catch(() => undefined)
+      pending.bytes = undefined
+    }
+    started.clear()
+  })
   const start = (pending: Pending<Context>): Promise<Uint8Array> => {
-    started++
     const bytes = options.get(pending.cid, signal)
-    // Awaited later, or never when the consumer leaves first.
-    bytes.catch(() => {})
+    // The block is awaited later, or never if the consumer leaves first.
+    bytes.then(
+      (block) => pending.bytes === bytes && ahead.hold(block),
+      () => undefined,
+    )
+    started.add(pending)
     return (pending.bytes = bytes)
   }
   try {
     for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
       const block = next.bytes ?? start(next)
-      const window = Math.max(0, stack.length - ahead.blocks)
-      for (let i = stack.length - 1; i >= window && started < MAX_STARTED_FACTOR * ahead.blocks; i--) {
+      const { blocks } = ahead
+      const window = Math.max(0, stack.length - blocks)
+      for (let i = stack.length - 1; i >= window && started.size < MAX_STARTED_FACTOR * blocks; i--) {
         const later = stack[i]!
         if (later.bytes === undefined) start(later)
       }
       const bytes = await block
-      started--
-      ahead.saw(bytes)
+      started.delete(next)
+      ahead.take(bytes)
       const { output, children } = options.visit(bytes, next)
       for (let i = children.length - 1; i >= 0; i--) stack.push({ ...children[i]! })
+      if (output.length === 0) continue
+      ahead.pause()
       yield* output
+      ahead.resume()
     }
   } finally {
     abandoned.abort()
-  }
-}
-
-/** How many blocks to read ahead: many small ones, few large ones. Begins as with large ones. */
-class ReadAhead {
-  #averageBytes = MAX_BLOCK_BYTES / 2
-
-  get blocks(): number {
-    const blocks = Math.floor(READ_AHEAD_BYTES / this.#averageBytes)
-    return Math.min(Math.max(blocks, MIN_READ_AHEAD_BLOCKS), MAX_READ_AHEAD_BLOCKS)
-  }
-
-  saw(bytes: Uint8Array): void {
-    this.#averageBytes += (bytes.byteLength - this.#averageBytes) / 8
   }
 }

@@ -1,7 +1,7 @@
 import type { CID } from 'multiformats/cid'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
-import { freeWhenSent } from '../../base/host/block-buffers.ts'
+import { freeBuffer, freeWhenSent } from '../../base/host/block-buffers.ts'
 import { isInline, type Content, type GetBlock } from '../content/index.ts'
 import type { IpnsNames } from '../names/index.ts'
 import { headerOf, HttpError, notPublic, type Blocks, type Request } from './answer.ts'
@@ -65,6 +65,7 @@ export class Access {
       if (isPublic) this.#recent.keep(cid, bytes)
       return bytes
     }
+    get.release = freeBuffer
     get.releaseWhenSent = freeWhenSent
     return { get, signal: request.signal, isPublic }
   }

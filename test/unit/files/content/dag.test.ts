@@ -8,6 +8,7 @@ import {
 } from '../../../../node/files/content/constants.ts'
 import { traverse, type Visitor } from '../../../../node/files/content/dag.ts'
 import { collectAll } from '../../../helpers/content/content-node.ts'
+import { until } from '../../../helpers/until.ts'
 
 const { signal } = new AbortController()
 
@@ -59,6 +60,29 @@ describe('traverse', () => {
 
   it('reads many small blocks ahead, but never more than its limit', async () => {
     expect(await readAhead(100, MAX_READ_AHEAD_BLOCKS)).to.deep.equal([601, 601])
+  })
+
+  it('shares one budget among all readers, and takes it from those that have paused', async () => {
+    const [block, held] = [new Uint8Array(1_048_576), new Map<number, number>()]
+    const open = (reader: number) => {
+      const count = (more: number) => void held.set(reader, (held.get(reader) ?? 0) + more)
+      const get = Object.assign(async () => (count(1), block), { release: () => count(-1) })
+      const items = traverse({ cid: cidOf('root'), context: 0 }, { get, visit: flat(40), signal })
+      return { items, next: () => items.next().finally(() => count(-1)) }
+    }
+    const paused = Array.from({ length: 120 }, (_, at) => open(at))
+    for (const reader of paused) for (let step = 0; step < 3; step++) await reader.next()
+    expect(held.values().reduce((sum, count) => sum + count)).to.be.at.most(64 + MIN_READ_AHEAD_BLOCKS)
+
+    await until(async () => {
+      const busy = open(-1)
+      for (let step = 0; step < 3; step++) await busy.next()
+      const ahead = held.get(-1)!
+      await busy.items.return(undefined)
+      return ahead >= MIN_READ_AHEAD_BLOCKS - 1
+    })
+    expect(await collectAll(paused[0]!.items)).to.deep.equal(Array.from({ length: 38 }, (_, at) => at + 3))
+    for (const { items } of paused) await items.return(undefined)
   })
 
   it('cancels what it asked for when its reader leaves', async () => {
