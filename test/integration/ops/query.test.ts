@@ -67,7 +67,7 @@ describe('/kairos/query/1.0.0', () => {
     const member = (peerId: string) => ({ peerId, role: 'light', cell: cells.get(peerId) ?? 'other' })
     const answer = answerPins({
       pins: { operations: fakeOperations().pins },
-      membership: { self: { cell: 'home' }, member },
+      membership: { self: { cell: 'home' }, member, limitOf: () => undefined },
     })
     const answersOf = (what: string, params: never, asker: never) =>
       what === 'pins' ? answer(params, asker) : fakeOperations().answersOf(what)
