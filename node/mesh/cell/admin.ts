@@ -19,6 +19,8 @@ import type { CellServiceInit } from './init.ts'
 import type { CellMachine } from './state/machine.ts'
 import type { CellStores } from './open.ts'
 import { certifiedName, originOf, currentMembers, unknownMember } from './members/membership-queries.ts'
+import { MAX_GONE, nodeLabels, nodeLabelSet } from './members/node-labels.ts'
+import { listOwnRoster } from './members/own-roster.ts'
 import type { Removals } from './members/removal.ts'
 import type { CellMemberRow, CellStatusDocument } from './schemas.ts'
 import type { CellService } from './types.ts'
@@ -123,11 +125,22 @@ export class CellAdmin implements Omit<
 
   async setLabel(peerId: string, key: string, value: string | null): Promise<void> {
     const { commands } = this.#init.running()
+    const others = listOwnRoster({ membership: this.#init.membership, cellState: { tree: this.#tree } })
+    if (others.some((one) => one.peerId === peerId && one.role !== 'full')) {
+      const present = new Set(others.map((one) => one.peerId))
+      const gone = nodeLabels.keys(this.#tree).filter((one) => !present.has(one))
+      return void (await commands.submit(
+        requestOf(nodeLabelSet, { peerId, key, value, gone: gone.take(MAX_GONE).toArray() }),
+      ))
+    }
     await waitForJoiner(() => this.#tree, peerId)
     try {
       await commands.submit({ type: 'label-set', peerId, key, value })
     } catch (error) {
-      throw codeOf(error) === 'E_MEMBER_UNKNOWN' ? this.#notFullNode(peerId, 'have labels') : error
+      if (codeOf(error) !== 'E_MEMBER_UNKNOWN') throw error
+      throw new CodedError('E_MEMBER_UNKNOWN', `${this.#nameOf(peerId) || peerId} is not a member of this cell`, {
+        hint: 'a node gets its labels from its own cell, once it has run',
+      })
     }
   }
 

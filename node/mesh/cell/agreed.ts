@@ -19,6 +19,7 @@ import {
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { BOX_BYTES } from './secret-box.ts'
+import { nodeLabelSet } from './members/node-labels.ts'
 import { voterLimitSet } from './members/voter-limit.ts'
 
 export const boxSchema = z
@@ -130,6 +131,7 @@ export const COMMANDS = [
   rosterRename,
   operatorLeave,
   ticketVoid,
+  nodeLabelSet,
 ]
 
 /** The cell makes a first secret only if it has none. */

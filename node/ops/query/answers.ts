@@ -7,6 +7,7 @@ import { counted } from '../../base/cli/text.ts'
 import { good, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Asker, QueryAnswer } from '../../base/host/query-topic.ts'
+import { labelsAt, listOwnRoster } from '../../mesh/cell/index.ts'
 
 /** The checks read the disk, so questions that follow each other closely share one run. */
 const CHECKS_SHARED_MS = 1000
@@ -14,7 +15,7 @@ const WITHHELD = 'only the owners of nodes in the same cell can see the details'
 /** With this parameter, a node asks for no more than another operator is told. */
 export const BRIEF = 'brief'
 
-type Node = Pick<NodeContext, 'membership' | 'operations' | 'paths' | 'content'>
+type Node = Pick<NodeContext, 'membership' | 'operations' | 'paths' | 'content' | 'cellState'>
 
 export function createAnswers(node: Node): Record<string, QueryAnswer> {
   const startedMs = performance.now()
@@ -36,8 +37,18 @@ export function createAnswers(node: Node): Record<string, QueryAnswer> {
   return {
     host: answer(async () => [await hostOf(node, (performance.now() - startedMs) / 1000)]),
     doctor: answer(async (isOwn) => doctorRows(await examine(), isOwn)),
+    labels: answer(async () => labelRows(node)),
     block: answer((isOwn, cid, asker) => blockRows(node, String(cid), isOwn, asker)),
   }
+}
+
+/** A full node answers for all nodes of its cell, because no other role knows labels. */
+function labelRows(node: Node): object[] {
+  if (node.cellState === undefined) return []
+  const { tree } = node.cellState
+  return [node.membership.self, ...listOwnRoster(node)].flatMap(({ peerId, name }) =>
+    Array.from(labelsAt(tree, peerId), ([key, value]) => ({ peerId, name, key, value })),
+  )
 }
 
 function percent(used: number, total: number): number {

@@ -20,7 +20,9 @@ import { declaredTable } from '../../base/host/catalog.ts'
 
 type Params = GivenParams<typeof queryMesh>
 
-interface Flags {
+export interface Flags {
+  partial?: true
+  computeFor?: number
   peer?: string[]
   sum?: true
   watch?: true
@@ -41,27 +43,39 @@ const FLAGS = {
 }
 /** The values of these flags may contain commas. */
 const REPEATED = ['--peer', '--label', '--where']
+const SQL = 'sql'
 /** The help shows these topics. The others serve the nodes themselves, and `query.topics` lists them. */
-const FOR_PEOPLE = ['status', 'host', 'doctor', 'peers', 'pins', 'block', 'names', 'coherence', 'epochs']
+const FOR_PEOPLE = ['status', 'host', 'doctor', 'peers', 'pins', 'block', 'names', 'coherence', 'epochs', 'labels', SQL]
 const CLEAR_SCREEN = '\u001b[H\u001b[2J'
 
 export const register: Register = (program, io) => {
   const command = program
     .command('query')
     .description('query members of the mesh; a member that does not answer is listed with its error')
-  const typedRoute = { ...queryMesh, params: queryMesh.params.omit({ peers: true, asText: true }) }
+  const typedRoute = { ...queryMesh, params: queryMesh.params.omit({ peers: true, asText: true, withTime: true }) }
   const paramsOf = routeFlags(command, typedRoute, { arguments: ['what', 'cid'], flags: FLAGS })
   command.registeredArguments[0]!.choices(FOR_PEOPLE).argParser(topicArgument)
+  command.registeredArguments[1]!.argParser(String).description += '; for sql, the statement'
   for (const option of command.options) if (REPEATED.includes(option.long!)) option.argParser(repeatedArgument)
   command
     .option('--sum', 'summarise the answers by cell, and name the nodes that fail, differ or are unhealthy')
     .option('--watch', 'ask again and again until interrupted')
     .option('--every <duration>', 'the pause between two rounds of --watch', limitArgument, 2)
+    .option('--partial', 'for sql: succeed although some nodes gave no answer')
+    .option('--compute-for <duration>', 'for sql: the limit on the time for computing (default: 10s)', limitArgument)
   longFlag(command, io)
   command.action(async (...given: unknown[]) => {
     const client = createClient(io)
     const flags = command.opts<Flags>()
-    const typed = withPeers(paramsOf(given), flags)
+    if (given[0] === SQL) {
+      const { what: _what, ...params } = withPeers(paramsOf(['status', undefined, ...given.slice(2)]), flags)
+      const { printSql } = await import('./cli-sql.ts')
+      const note = (what: string) => noteOtherCells(io, client, { ...params, what, all: true }, flags)
+      const ask = (to: Io): Promise<void> =>
+        printSql(to, client, { statement: given[1] as string | undefined, params, flags, note })
+      return flags.watch ? repeat(io, flags.every, ask) : ask(io)
+    }
+    const typed = { ...withPeers(paramsOf(given), flags), ...(flags.watch && { withTime: true }) }
     refuseForeign(typed, flags)
     const params = { ...typed, cid: typed.cid === undefined ? undefined : await cidMeant(client, typed) }
     const ask = (to: Io): Promise<void> => askOnce(to, client, params, flags)
@@ -78,11 +92,17 @@ export const register: Register = (program, io) => {
     'kairos query doctor --all',
     'kairos query pins --all --where status=pin_error',
     'kairos query coherence --all --json',
+    'kairos query host --all --sort -disk --top 5',
+    `kairos query sql 'SELECT node, disk, free FROM host ORDER BY disk DESC LIMIT 5'`,
+    `kairos query sql 'SELECT cell, sum(free) / 1e9 AS free_gb FROM host GROUP BY cell'`,
+    `kairos query sql 'SELECT version, count(*) AS nodes FROM status GROUP BY version'`,
+    `kairos query sql "SELECT node, count(*) AS open FROM pins WHERE status != 'pinned' GROUP BY node"`,
+    `kairos query sql 'SELECT h.node, load, why FROM host h JOIN status USING (node_id) WHERE NOT ready'`,
   )
 }
 
 function topicArgument(text: string): string {
-  if (Object.hasOwn(declaredTable('queries'), text)) return text
+  if (text === SQL || Object.hasOwn(declaredTable('queries'), text)) return text
   throw new InvalidArgumentError(`Allowed choices are ${FOR_PEOPLE.join(', ')}.`)
 }
 
@@ -123,7 +143,7 @@ async function askOnce(io: Io, client: Client, params: Params, flags: Flags): Pr
   const isLocal = (flags.peer ?? all ?? cell ?? role ?? label ?? nodes ?? afterNode) === undefined
   if (what === 'block' && where === undefined) io.note('None of the asked nodes holds the block.')
   else if (isLocal && what !== 'block' && where) io.note('No row of this node matches; --all asks the whole mesh.')
-  else if (where ?? role ?? label) io.note('Nothing matches.')
+  else if (where ?? role ?? label ?? what === 'labels') io.note('Nothing matches.')
 }
 
 /** A terminal shows each round in place once it is complete. Elsewhere the rounds follow each other. */
@@ -150,11 +170,12 @@ async function cidMeant(client: Client, { what, cid = '' }: Params): Promise<str
   return isNamed(path) && what !== 'block' ? (await client.ask(getName, { name: path })).cid : path
 }
 
-function refuseForeign(params: Params, { peer, sum }: Flags): void {
+function refuseForeign(params: Params, { peer, sum, partial, computeFor }: Flags): void {
+  if (partial ?? computeFor) throw usage('--partial and --compute-for apply only to sql', 'leave them out')
   const { what, all, cid, history, limit, after, from, allRows, columns, sort } = params
   if (all && peer) throw usage('--all and --peer cannot be combined', 'ask some members, or the whole mesh')
-  if (sum && (columns ?? sort))
-    throw usage('--sum cannot be combined with --columns or --sort', 'leave out --sum to get a table')
+  if (sum && (columns ?? sort ?? params.top))
+    throw usage('--sum cannot be combined with --columns, --sort or --top', 'leave out --sum to get a table')
   if (allRows && limit) throw usage('--all-rows and --limit cannot be combined', 'ask for all rows, or for one page')
   if (what === 'block' && cid === undefined) throw usage('the topic block needs a CID', 'kairos query block CID[/path]')
   const given = { 'a CID': cid, '--history': history, '--limit': limit, '--after': after, '--from': from }

@@ -245,14 +245,18 @@ export function parseOrder(topic: string, names: readonly string[]): (a: Answer,
 /** Returns a test that a node's labels pass if they include all of these. @throws {CodedError} E_INVALID_INPUT */
 export function parseLabels(texts: readonly string[]): (labels: ReadonlyMap<string, string>) => boolean {
   const wanted = texts.flatMap((text) => text.split(BETWEEN_CONDITIONS)).map(parseLabel)
-  return (labels) => wanted.every(([key, pattern]) => labels.has(key) && matchesPattern(labels.get(key)!, pattern))
+  return (labels) =>
+    wanted.every(
+      ([key, pattern]) =>
+        labels.has(key) && [pattern, ...pattern.split('|')].some((one) => matchesPattern(labels.get(key)!, one)),
+    )
 }
 
 function parseLabel(text: string): [key: string, pattern: string] {
   const [, key, pattern = ''] = /^([a-z0-9][a-z0-9._-]*)=(.*)$/s.exec(text) ?? []
   if (key !== undefined) return [key, pattern]
   throw new CodedError('E_INVALID_INPUT', `"${printable(text)}" is not a label`, {
-    hint: 'write KEY=VALUE; `kairos member ls` shows the labels',
+    hint: 'write KEY=VALUE; `kairos query labels` shows the labels',
   })
 }
 

@@ -27,7 +27,11 @@ export interface Field {
   unit?: (typeof UNITS)[number] | undefined
   kind?: FieldKind | undefined
   value(answer: Answer): FieldValue
+  /** As `value`, but a number is not rounded as the table rounds it. */
+  exactValue(answer: Answer): FieldValue
   text(answer: Answer): string
+  /** The places in a document from which the field is made. */
+  paths(answer: Answer): string[][]
 }
 
 /** A peer's document, in which any field may be missing or have another type. */
@@ -81,7 +85,9 @@ const NODE: Field = {
   width: 12,
   isUsual: true,
   value: ({ name }) => name,
+  exactValue: ({ name }) => name,
   text: ({ name }) => printable(name),
+  paths: () => [],
 }
 
 /** The first field is always `node`. */
@@ -123,7 +129,19 @@ function fieldOf([title, width, source, kind]: QueryColumn, isUsual: boolean): F
   const column = { name: nameOf(title), title, width, isUsual }
   if (typeof source === 'function') {
     const text = ({ data }: Answer): string => source(new UntrustedValue(data))
-    return { ...column, kind: kind ?? inferKind(source), text, value: (answer) => valueShownAs(text(answer)) }
+    const value = (answer: Answer): FieldValue => valueShownAs(text(answer))
+    const paths = ({ data }: Answer): string[][] => pathsRead(source, new UntrustedValue(data))
+    const exactValue = (answer: Answer): FieldValue => {
+      const [shown, [path, other]] = [value(answer), paths(answer)]
+      const sent = path && !other ? new UntrustedValue(answer.data).at(...path).value() : null
+      // A text such as "007" or "yes" stays text.
+      const isSame =
+        typeof sent === 'string'
+          ? printable(sent) === text(answer)
+          : typeof sent === 'number' && typeof shown === 'number' && Math.abs(sent - shown) <= 0.05
+      return isSame ? sent : shown
+    }
+    return { ...column, kind: kind ?? inferKind(source), text, value, exactValue, paths }
   }
   const unit = UNITS.find((suffix) => source.endsWith(suffix))
   const keys = source.split('.')
@@ -134,8 +152,29 @@ function fieldOf([title, width, source, kind]: QueryColumn, isUsual: boolean): F
     unit,
     kind: unit ? 'number' : kind,
     value,
+    exactValue: value,
     text: (answer) => textOf(value(answer), unit),
+    paths: () => [keys],
   }
+}
+
+/** Sees which values a column reads of a document. */
+function pathsRead(print: (row: PeerValue) => string, document: UntrustedValue): string[][] {
+  const paths: string[][] = []
+  const watched = (path: string[]): PeerValue => {
+    const read = (): UntrustedValue => (paths.push(path), document.at(...path))
+    return {
+      at: (...more) => watched([...path, ...more]),
+      list: () => read().list(),
+      value: () => read().value(),
+      text: () => read().text(),
+      number: (digits) => read().number(digits),
+      exponential: (digits) => read().exponential(digits),
+      flag: (yes, no) => read().flag(yes, no),
+    }
+  }
+  print(watched([]))
+  return paths
 }
 
 /** Sees with which method a column prints its value. A column that adds text of its own has no kind. */

@@ -6,7 +6,7 @@ import type { QueryRow } from './routes.ts'
 import { membersThrough, reportUnlisted } from './walk.ts'
 
 const LIST_MS = 5000
-const ASKED_OF_CELL = 3
+export const ASKED_OF_CELL = 3
 
 type Node = Pick<Parts, 'network' | 'membership' | 'cellState'>
 

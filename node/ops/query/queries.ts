@@ -43,6 +43,16 @@ export const QUERIES: Record<string, QueryDeclaration> = {
       ['REMEDY', 0, 'remedy'],
     ],
   },
+  labels: {
+    openTo: MEMBERS,
+    need: ['status.read'],
+    columns: [
+      ['ITS NAME', 12, 'name'],
+      ['KEY', 16, 'key'],
+      ['VALUE', 0, 'value'],
+    ],
+    moreColumns: [['PEER', 53, 'peerId']],
+  },
   block: {
     openTo: READERS,
     need: ['content.read'],

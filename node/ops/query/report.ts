@@ -2,6 +2,7 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import { noteCut, widthOf, type Io } from '../../base/cli/io.ts'
 import { printable, shellWord, someOf } from '../../base/cli/text.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
+import { machineTime } from '../../base/host/wall-clock.ts'
 import type { GivenParams } from '../../base/http/route.ts'
 import { MAX_LISTED_PEERS } from '../../mesh/network/index.ts'
 import { cursorIn, UntrustedValue, type Field } from './fields.ts'
@@ -9,6 +10,8 @@ import { USUAL_ROWS } from './endpoint.ts'
 import type { queryMesh, QueryRow } from './routes.ts'
 import { queryHeader, queryLine } from './rows.ts'
 import { QuerySums } from './sums.ts'
+
+const TIME_WIDTH = 10
 
 type Params = GivenParams<typeof queryMesh>
 
@@ -38,16 +41,26 @@ export class Report {
     const sums = new QuerySums(this.#params.what)
     for await (const row of this.#watched(rows)) sums.add(row)
     for (const { name } of this.#cutNodes()) sums.markPartial(name)
-    await this.#io.document(sums.document(), (width) => sums.text(width))
+    const time = this.#params.withTime && new Date(machineTime()).toISOString()
+    const text = (width?: number): string => `${time ? `${time}\n` : ''}${sums.text(width)}`
+    await this.#io.document({ ...sums.document(), ...(time && { time }) }, text)
     this.#end()
   }
 
   /** A table of the whole mesh ends after some nodes, and sums of all nodes follow it. JSON always has every row. */
   async printRows(rows: AsyncIterable<QueryRow>, columns: readonly Field[] | undefined): Promise<void> {
     const io = this.#io
-    const { what, cell, nodes } = this.#params
+    const { what, cell, nodes, withTime } = this.#params
+    const [indent, room] = withTime
+      ? [' '.repeat(TIME_WIDTH), (width?: number) => width && width - TIME_WIDTH]
+      : ['', (width?: number) => width]
+    const line = (row: QueryRow, width?: number): string =>
+      (row.time ? `${row.time.slice(11, 19)}Z ` : '') +
+      queryLine(what, row, room(width), columns).replaceAll(/\n(?=.)/g, `\n${indent}`)
     const sums = io.flags.json || (cell ?? nodes) !== undefined ? undefined : new QuerySums(what)
-    let header = io.flags.json ? '' : `${queryHeader(what, widthOf(io), columns)}\n`
+    let header = io.flags.json
+      ? ''
+      : `${indent && 'TIME'.padEnd(TIME_WIDTH)}${queryHeader(what, room(widthOf(io)), columns)}\n`
     // A query that is refused has no table.
     const head = async () => {
       if (header !== '') await io.write(header)
@@ -59,7 +72,7 @@ export class Report {
       sums?.add(row)
       isSummed = sums !== undefined && this.#nodes.size > MAX_LISTED_PEERS + 1
       if (!isSummed && !(sums !== undefined && this.#isRepeatedNote(row)))
-        await io.row(row, (width) => queryLine(what, row, width, columns))
+        await io.row(row, (width) => line(row, width))
     }
     await head()
     if (this.#repeaters.size > 0)
@@ -109,9 +122,9 @@ export class Report {
 
   /** A plain answer of some topics does not mark a full page, so such a page may also be the last one. */
   #cutNodes(): { name: string; next: string }[] {
-    const { what, where, allRows, limit = USUAL_ROWS } = this.#params
+    const { what, where, allRows, top, limit = USUAL_ROWS } = this.#params
     const { cursor = 'next', maxRows = limit } = declaredTable('queries')[what] ?? {}
-    const isUnmarked = cursor !== 'next' && where === undefined && allRows !== true
+    const isUnmarked = cursor !== 'next' && (where ?? top) === undefined && allRows !== true
     return [...this.#nodes.values()].flatMap(({ name, rows, last, next }) => {
       if (next !== undefined) return { name, next }
       return isUnmarked && rows === maxRows ? { name, next: new UntrustedValue(last).at(cursor).text() } : []

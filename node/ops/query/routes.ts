@@ -16,6 +16,8 @@ const queryRow = z
     cell: z.string().exactOptional().describe('Present in a page, and in a large mesh'),
     data: z.unknown().optional().describe('The topic’s document; a row has this, `error` or `next`'),
     error: errorDocument.exactOptional(),
+    lastSeen: z.string().exactOptional().describe('For an absent node, when the asking node has last heard from it'),
+    time: z.string().exactOptional().describe('With `withTime`, when the row has arrived'),
     next: z.string().exactOptional().describe('The last row of a page has only this, if another page follows'),
   })
   .meta({ id: 'QueryRow' })
@@ -103,8 +105,16 @@ export const queryMesh = defineRoute({
     where: texts(MAX_CONDITIONS).describe(
       'Only the rows that meet this: a field, one of = != < <= > >= ~ (contains) !~, and a value, such as free<10GiB',
     ),
-    columns: texts(32).describe('Only these fields of each row'),
+    columns: texts(32).describe('Only these fields of each row, at their usual places in it'),
     sort: texts(8).describe('Order the rows by these fields; a - before a field reverses its order'),
+    top: z
+      .number()
+      .int()
+      .min(1)
+      .max(10_000)
+      .exactOptional()
+      .describe('Only the first rows of all nodes, after sorting'),
+    withTime: z.boolean().exactOptional().describe('Give each row the time of its arrival'),
     asText: z.boolean().exactOptional().describe('Give the fields as the table shows them, such as 1.5 GiB'),
     strict: z.boolean().exactOptional().describe('Fail after the last row if a node gave no answer'),
     nodes: z.number().int().min(1).max(MAX_NODES).exactOptional().describe('Ask only this many members, as one page'),

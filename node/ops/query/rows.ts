@@ -1,6 +1,7 @@
 import type { QueryRow, QueryTopic } from './routes.ts'
 import { clipped, LEAST_OF_ID } from '../../base/cli/narrow.ts'
 import { folded, printable } from '../../base/cli/text.ts'
+import { formatSeen } from '../../mesh/network/index.ts'
 import { cursorIn, fieldsOf, UntrustedValue, type Field } from './fields.ts'
 
 /** To fit a terminal, the IDS columns are shortened and the DROP columns are left out, in this order, as needed. */
@@ -38,10 +39,11 @@ function columnsOf(what: QueryTopic, terminal: number | undefined, chosen: reado
 
 /** Formats a node's answer or error as one line, followed by its history or its remedy if it has one. */
 export function queryLine(what: QueryTopic, row: QueryRow, terminal?: number, chosen?: readonly Field[]): string {
-  const { peerId, name, data, error } = row
+  const { peerId, name, data, error, lastSeen } = row
   if (row.next !== undefined) return `more: --after-node ${printable(row.next)}\n`
   const who = `${printable(name === '' ? peerId : name).padEnd(NAME_WIDTH - 1)} `
-  if (error !== undefined) return `${who}${printable(error.code)}: ${printable(error.message)}\n`
+  const seen = lastSeen === undefined ? '' : `; it was last seen ${formatSeen({ connected: false, lastSeen })}`
+  if (error !== undefined) return `${who}${printable(error.code)}: ${printable(error.message)}${seen}\n`
   const next = cursorIn(data)
   if (next !== undefined) return `${who}more: --after ${printable(next)}\n`
   const cells = columnsOf(what, terminal, chosen).map(({ width, text }) => text(row).padEnd((width || USUAL_WIDTH) - 1))

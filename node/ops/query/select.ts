@@ -1,10 +1,10 @@
 // Conditions travel to the asked node in the topic `select` (protocols/query/spec.md). A node that does not know a
 // field refuses, so the requester puts the plain question and applies the conditions itself.
-import { labelsOf } from '../../../consensus/cell-state/index.ts'
 import type { QueryParams, QueryRequest } from '../../../protocols/query/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
 import type { Parts } from '../../base/host/node-context.ts'
+import { labelsAt } from '../../mesh/cell/index.ts'
 import { MAX_CONDITIONS, MAX_LABELS, parseConditions, parseLabels } from './conditions.ts'
 import { cursorIn, UntrustedValue } from './fields.ts'
 import { USUAL_ROWS } from './endpoint.ts'
@@ -24,12 +24,6 @@ interface Selection extends QueryFilter {
 }
 
 type Source = (request: QueryRequest) => AsyncIterable<unknown>
-
-/** Only a full node knows labels, and only those of its own cell. */
-export function labelsAt({ cellState }: Pick<Parts, 'cellState'>, peerId: string): Map<string, string> {
-  const labels = cellState === undefined ? [] : [...labelsOf(cellState.tree, peerId)]
-  return new Map(labels.map(({ key, value }) => [key, value]))
-}
 
 /** Applies the conditions to the plain answers of the node with this name. */
 export function selectRows(source: Source, name: string, selection: Selection, maxPages = MAX_PAGES) {
@@ -78,7 +72,8 @@ export function answerSelection(
 ): AsyncIterable<unknown> | [] {
   const { peerId, name } = node.membership.self
   try {
-    if (!parseLabels(selection.labels ?? [])(labelsAt(node, peerId))) return []
+    if (!parseLabels(selection.labels ?? [])(node.cellState ? labelsAt(node.cellState.tree, peerId) : new Map()))
+      return []
     return selectRows(source, name, selection, MAX_PAGES_FOR_PEER)
   } catch (cause) {
     // A later release may know more fields. This code makes it apply the conditions itself.

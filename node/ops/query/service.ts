@@ -105,7 +105,13 @@ async function* ask(
   const entries = Object.entries({ history, cid, after, from, limit, ...extra }).filter(
     ([, value]) => value !== undefined,
   )
-  const filter = { where, labels: label, allRows, ofRoster: true }
+  const isRanked = given.top !== undefined && (limit ?? after) === undefined
+  const filter = {
+    where,
+    labels: label,
+    allRows: allRows ?? (isRanked && declaredTable('queries')[what]?.cursor !== undefined),
+    ofRoster: true,
+  }
   yield* operations.query(what, targetOf(given), signal, Object.fromEntries(entries) as Record<string, string>, filter)
 }
 

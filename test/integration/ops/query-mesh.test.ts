@@ -62,7 +62,62 @@ describe('kairos query in a mesh of four nodes', () => {
     await stage.did('one', ['member', 'label', 'web-1', 'region=eu-west'])
     for (const asker of ['one', 'web-2'])
       await eventually(`${asker} finds it`, async () => `${await names(asker, 'host --label region=eu-*')}` === 'web-1')
-    expect(await query('one', 'host --label region=us')).to.include({ code: 0, stderr: 'Nothing matches.\n' })
+    await stage.did('one', ['member', 'label', 'lamp', 'region=us'])
+    for (const asker of ['one', 'web-2']) {
+      await eventually(
+        `${asker} finds both`,
+        async () => `${await names(asker, 'host --label region=us|eu-*')}` === 'lamp,web-1',
+      )
+      for (const choice of [
+        '--label region=asia',
+        '--role relay',
+        '--role full --label region=us',
+        '--peer one --peer lamp --role witness',
+      ])
+        expect((await query(asker, `doctor ${choice}`)).stderr, choice).to.match(/^error.* no known node has the /)
+    }
+    expect((await query('one', 'labels')).stdout).to.match(/lamp +region +us/)
+  })
+
+  const sql = (statement: string, ...flags: string[]) => stage.kairos('web-2', ['query', 'sql', statement, ...flags])
+  const result = async (statement: string, ...flags: string[]) =>
+    JSON.parse(await stage.did('web-2', ['query', 'sql', statement, '--json', ...flags])).rows
+
+  it('adds up and joins the rows of all nodes with SQL, as numbers', async () => {
+    expect(await result('SELECT cell, count(*), sum(free) > 0, typeof(max(disk)) FROM host GROUP BY cell')).to.eql([
+      ['home', 4, 1, 'real'],
+    ])
+    expect(
+      await result(
+        "select H.node from HOST h join status s using (node_id) where s.ready and s.role = 'full' order by 1;",
+      ),
+    ).to.eql([['one'], ['web-1']])
+    expect(await result("SELECT node FROM host WHERE node IN (SELECT its_name FROM labels WHERE value = 'us')")).to.eql(
+      [['lamp']],
+    )
+    expect(await result('SELECT count(*) FROM host JOIN status USING (node_id)')).to.eql([[4]])
+    expect(await result('SELECT count(*) FROM status', '--role', 'light')).to.eql([[2]])
+    expect((await sql("SELECT 1 AS a, 1 AS a, char(27) || '[2J' AS b")).stdout).to.match(/^A +A +B\n1 +1 +[^\u001b]+$/)
+  })
+
+  it('refuses what is not one SELECT, and names the columns after a mistake', async () => {
+    for (const [statement, said] of [
+      ['DELETE FROM host', 'can only read'],
+      [`ATTACH '${stage.path('new.db')}' AS other`, 'can only read'],
+      ['PRAGMA query_only = OFF', 'can only read'],
+      ['SELECT 1; SELECT 2', 'not exactly one SELECT'],
+      ['SELECT colour FROM host', 'host has node, disk, free'],
+      ['SELECT * FROM disks', 'the tables are'],
+    ])
+      expect(await sql(statement), statement)
+        .to.include({ code: 3, stdout: '' })
+        .and.property('stderr')
+        .includes(said)
+  })
+
+  it('ends a statement at its limit on time', async () => {
+    const endless = 'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n'
+    expect((await sql(endless, '--compute-for', '200ms')).stderr).to.include('took more than 0.2 s')
   })
 
   it('filters, sorts and picks columns', async () => {
@@ -72,8 +127,10 @@ describe('kairos query in a mesh of four nodes', () => {
     )
     expect(stdout).to.match(/^NODE +ROLE +CPUS\nweb-2 +light +\d+\none +full +\d+\nweb-1 +full +\d+\n$/)
     const [{ data }] = await rows('one', 'host --peer web-1 --columns free,quota')
-    expect(data).to.have.keys('free', 'quota')
-    expect(data.free).to.be.above(0)
+    expect([Object.keys(data), Object.keys(data.disk)]).to.eql([['disk', 'store'], ['freeBytes']])
+    expect(data.disk.freeBytes).to.be.above(0)
+    expect((await rows('one', 'status --all --sort -node --top 2')).map(({ name }) => name)).to.eql(['web-2', 'web-1'])
+    expect((await query('one', 'status --all --top 2')).stderr).to.include('add --sort')
     for (const flag of ['--where colour=red', '--sort colour', '--columns colour']) {
       const refused = await query('one', `host --all ${flag}`)
       expect(refused).to.include({ code: 3, stdout: '' })
@@ -96,7 +153,7 @@ describe('kairos query in a mesh of four nodes', () => {
     const line = ['--path', stage.path('one'), 'query', 'host', '--watch', '--every', '10ms', '--json']
     await eventually('two rounds are printed', async () => {
       const { stdout } = await kairosHere(line, {}, AbortSignal.timeout(500))
-      return stdout.split('"name":"one"').length > 2
+      return stdout.split(/"name":"one".*"time":"20/).length > 2
     })
   })
 
@@ -168,7 +225,15 @@ describe('kairos query in a mesh of four nodes', () => {
 
   it('fails for an absent node only if it is strict, and says when that node was last seen', async () => {
     await running['web-2'].stop()
-    expect((await query('one', 'status --all --where ready=no')).stdout).to.match(/web-2 +E_/)
+    expect((await query('one', 'status --all --where ready=no')).stdout).to.match(
+      /web-2 +E_.*; it was last seen .* ago/,
+    )
+    const count = (...flags: string[]) => stage.kairos('one', ['query', 'sql', 'SELECT count(*) FROM host', ...flags])
+    for (const [{ code, stdout, stderr }, wanted] of [
+      [await count(), 2],
+      [await count('--partial'), 0],
+    ] as const)
+      expect([code, stdout.trim().at(-1), stderr.includes('lacks rows of web-2')]).to.eql([wanted, '3', true])
     for (const line of ['status --all --strict', 'status --sum --strict']) {
       const { code, stdout, stderr } = await query('one', line)
       expect([code, stdout.includes('web-2')]).to.eql([2, true])

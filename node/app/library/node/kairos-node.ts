@@ -15,6 +15,7 @@ import type { TreeContext } from '../../../files/trees/index.ts'
 import type { TGlobal } from '../../../mesh/chain/schemas.ts'
 import { inviteMember } from '../../../mesh/membership/routes.ts'
 import { queryMesh } from '../../../ops/query/routes.ts'
+import type { SqlAnswer } from '../../../ops/query/sql.ts'
 import { showStatus } from '../../../ops/status/routes.ts'
 import { showCoherence } from '../../../sensing/coherence/routes.ts'
 import type { SyncValues, TSync } from '../../../sensing/coherence/schemas.ts'
@@ -342,6 +343,20 @@ export class KairosNode implements AsyncDisposable {
   ): Promise<types.PeerAnswer<Topic>[]> {
     const rows = this.#client({ signal }).rows(queryMesh, { ...params, what: topic, all: params.peer === undefined })
     return (await arrayOf(rows)) as types.PeerAnswer<Topic>[]
+  }
+
+  /**
+   * Runs a SELECT in this program, in which each topic of `query` is a table of the rows of all nodes. Unless `partial` is
+   * given, it fails if a node gave no answer or a cut one.
+   */
+  async querySql(statement: string, { partial, signal, ...options }: types.SqlOptions = {}): Promise<SqlAnswer> {
+    const { querySql, requireWhole } = await import('../../../ops/query/sql.ts')
+    const answer = await querySql(this.#client({ signal }), statement, {
+      ...options,
+      signal: this.#untilStop({ signal }),
+    })
+    if (partial !== true) requireWhole(answer, 'start those nodes, or give `partial: true` and read `gaps`')
+    return answer
   }
 
   /** Signs a glyph and pins it. With `replaces`, it is the next version of that glyph. */

@@ -6,6 +6,7 @@ import type { Changes, Rules, TreeProgress } from '../../../files/trees/index.ts
 import type { addContent, addPin } from '../../../files/pins/routes.ts'
 import type { inviteMember } from '../../../mesh/membership/routes.ts'
 import type { queryMesh, QueryRow } from '../../../ops/query/routes.ts'
+import type { SqlChoice } from '../../../ops/query/sql.ts'
 import type { StatusDocument } from '../../../ops/status/schemas.ts'
 import type { CoherenceDocument } from '../../../sensing/coherence/schemas.ts'
 import type { MemoryDocument } from '../../../records/journal/schemas.ts'
@@ -142,6 +143,8 @@ export type PinningOptions = Omit<GivenParams<typeof addPin>, 'path' | 'wait'> &
     wait?: boolean | GivenParams<typeof addPin>['wait']
   }
 
+/** `limitMs` limits the time for computing, and defaults to 10 s. */
+export type SqlOptions = SqlChoice & CallOptions & { partial?: boolean; limitMs?: number }
 /** Without `peer`, a query asks all nodes. */
 export type QueryOptions = Omit<GivenParams<typeof queryMesh>, 'what' | 'all'> & CallOptions
 

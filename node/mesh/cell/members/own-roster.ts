@@ -1,4 +1,4 @@
-import { roster } from '../../../../consensus/cell-state/index.ts'
+import { roster, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import type { RosterRow } from '../types.ts'
 import { originOf } from './membership-queries.ts'
@@ -7,7 +7,9 @@ import { originOf } from './membership-queries.ts'
 export function listOwnRoster({
   cellState,
   membership,
-}: Pick<Parts, 'membership'> & Partial<Pick<Parts, 'cellState'>>): RosterRow[] {
+}: { membership: Pick<Parts['membership'], 'self' | 'genesis'> } & {
+  cellState?: { tree: Tree } | undefined
+}): RosterRow[] {
   const { peerId: self, cell } = membership.self
   const entries = cellState === undefined ? [] : [...roster(cellState.tree, originOf(membership))]
   return entries
