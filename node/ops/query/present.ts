@@ -1,6 +1,5 @@
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { counted, printable, someOf } from '../../base/cli/text.ts'
-import { machineTime } from '../../base/host/wall-clock.ts'
 import { parseOrder } from './conditions.ts'
 import { cursorIn, fieldNamed, fieldsOf } from './fields.ts'
 import type { QueryRow } from './routes.ts'
@@ -25,13 +24,13 @@ type Rows = AsyncIterable<QueryRow>
  *
  * @throws {CodedError} E_INVALID_INPUT for an unknown field, before any node is asked
  */
-export function present(topic: string, how: Presentation, ask: () => Rows): Rows {
+export function present(topic: string, how: Presentation, ask: () => Rows, now: () => number): Rows {
   const { sort, top, columns, asText, strict, withTime } = how
   if (top !== undefined && sort === undefined)
     throw new CodedError('E_INVALID_INPUT', 'the first rows depend on an order', {
       hint: 'add --sort, as in --sort -disk',
     })
-  const arriving = (): Rows => (withTime === true ? timed(ask()) : ask())
+  const arriving = (): Rows => (withTime === true ? timed(ask(), now) : ask())
   const order = sort && parseOrder(topic, sort.flatMap(listed))
   const usual = asText === true ? fieldsOf(topic).filter(({ isUsual }) => isUsual) : undefined
   const fields = columns?.flatMap(listed).map((name) => fieldNamed(topic, name)) ?? usual
@@ -58,8 +57,8 @@ export function present(topic: string, how: Presentation, ask: () => Rows): Rows
   return rows()
 }
 
-async function* timed(rows: Rows): AsyncGenerator<QueryRow> {
-  for await (const row of rows) yield { ...row, time: new Date(machineTime()).toISOString() }
+async function* timed(rows: Rows, now: () => number): AsyncGenerator<QueryRow> {
+  for await (const row of rows) yield { ...row, time: new Date(now()).toISOString() }
 }
 
 /** Returns what lies at these paths of a document, in the same places. */

@@ -2,7 +2,6 @@ import { codeOf } from '../../../protocols/shared/errors.ts'
 import { noteCut, widthOf, type Io } from '../../base/cli/io.ts'
 import { printable, shellWord, someOf } from '../../base/cli/text.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
-import { machineTime } from '../../base/host/wall-clock.ts'
 import type { GivenParams } from '../../base/http/route.ts'
 import { MAX_LISTED_PEERS } from '../../mesh/network/index.ts'
 import { cursorIn, UntrustedValue, type Field } from './fields.ts'
@@ -39,9 +38,12 @@ export class Report {
 
   async printSums(rows: AsyncIterable<QueryRow>): Promise<void> {
     const sums = new QuerySums(this.#params.what)
-    for await (const row of this.#watched(rows)) sums.add(row)
+    let time: string | undefined
+    for await (const row of this.#watched(rows)) {
+      sums.add(row)
+      time = row.time
+    }
     for (const { name } of this.#cutNodes()) sums.markPartial(name)
-    const time = this.#params.withTime && new Date(machineTime()).toISOString()
     const text = (width?: number): string => `${time ? `${time}\n` : ''}${sums.text(width)}`
     await this.#io.document({ ...sums.document(), ...(time && { time }) }, text)
     this.#end()

@@ -58,7 +58,7 @@ export function create(node: NodeContext): RunningFeature {
         // A mistake is refused here, instead of by every node.
         parseConditions(params.what, params.where ?? [])
         parseLabels(params.label ?? [])
-        return present(params.what, params, () => ask(node, params, extra, signal))
+        return present(params.what, params, () => ask(node, params, extra, signal), node.clock.now)
       }),
       serve(listQueryTopics, () => ({
         topics: Object.entries(declared).map(([name, { params = [] }]) => ({

@@ -92,6 +92,7 @@ export class NamesMember {
     const content = {
       resolve: async (path) => CID.parse(path),
       has: async (cid) => cell.stored.has(`${cid}`),
+      guardOf: () => undefined,
       stat: async () => ({ type: 'file', size: 1 }),
       local: { get: async () => undefined },
     }

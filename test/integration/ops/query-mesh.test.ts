@@ -97,7 +97,7 @@ describe('kairos query in a mesh of four nodes', () => {
     )
     expect(await result('SELECT count(*) FROM host JOIN status USING (node_id)')).to.eql([[4]])
     expect(await result('SELECT count(*) FROM status', '--role', 'light')).to.eql([[2]])
-    expect((await sql("SELECT 1 AS a, 1 AS a, char(27) || '[2J' AS b")).stdout).to.match(/^A +A +B\n1 +1 +[^\u001b]+$/)
+    expect((await sql("SELECT 1 AS a, 1 AS a, char(27) || '[2J' AS b")).stdout).to.match(/^A +A +B\n1 +1 +\P{Cc}+\n$/u)
   })
 
   it('refuses what is not one SELECT, and names the columns after a mistake', async () => {

@@ -18,7 +18,7 @@ const { signal } = new AbortController()
 describe('the inputs of a job', () => {
   const node = {
     cellState: { tree: initialState().tree },
-    content: { has: async () => false },
+    content: { has: async () => false, guardOf: () => undefined },
     membership: { self: { cell: 'a' }, members: () => [] },
     chain: { state: { operators: [] } },
     use: () => ({ resolvePath: async () => PROGRAM }),
@@ -44,7 +44,8 @@ describe('the inputs of a job', () => {
 
   it('need the right to read the result of an earlier job', async () => {
     expect(await submit({ after: inline(2) }, token(`content.read:${PROGRAM}`))).to.equal('E_FORBIDDEN')
-    expect(await submit({ after: inline(2) }, token('content.read'))).to.include({ after: inline(2) })
+    expect(await submit({ after: inline(2) }, token('content.read'))).to.equal('E_FORBIDDEN')
+    expect(await submit({ after: inline(2) }, token('content.read', 'job.read'))).to.include({ after: inline(2) })
   })
 
   it('cannot fill the memory of the node with long names', async () => {

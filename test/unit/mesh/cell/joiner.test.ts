@@ -15,7 +15,8 @@ async function commandsFor(role) {
   const ticket = { issuer, nonce: bytes(2), uses: 1, expires: NOW }
   replica.run(issueRequest({ ticket, certificate, issuer, name: 'joiner' }))
   const commands = { submit: async ({ type }) => proposed.push(type) }
-  const admin = new CellAdmin({ machine: replica, running: () => ({ commands }) })
+  const membership = { genesis: founded.genesis, self: { peerId: issuer, cell: 'alpha' } }
+  const admin = new CellAdmin({ machine: replica, membership, running: () => ({ commands }) })
   const done = Promise.all([admin.setLabel(joiner.id, 'rack', 'r1'), admin.drain(joiner.id, true)])
   await setImmediate()
   return { proposed, done, join: () => join(joiner.id) }
@@ -31,6 +32,6 @@ describe('a command that names a node which the cell does not list', () => {
   })
 
   it('does not wait for a light node, which never joins', async () => {
-    expect((await commandsFor('light')).proposed).to.have.members(['label-set', 'member-drain'])
+    expect((await commandsFor('light')).proposed).to.have.members(['node-label-set', 'member-drain'])
   })
 })
