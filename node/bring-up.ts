@@ -5,6 +5,7 @@ import { CodedError } from '../protocols/shared/errors.ts'
 // oxlint-disable-next-line import/no-unassigned-import -- it registers the features
 import './features.ts'
 import { KairosNode } from './app/library/node/kairos-node.ts'
+import { requireKnownOptions } from './app/library/node/option-names.ts'
 import type { FoundOptions, InvitedOptions, OpenOptions } from './app/library/node/options.ts'
 import { startQuietly } from './app/start/start-quietly.ts'
 import { createIo, type Io } from './base/cli/io.ts'
@@ -19,11 +20,15 @@ import { ticketIn } from './mesh/membership/invitation.ts'
 import { areProfiles, PROFILE_NAMES } from './mesh/membership/profiles.ts'
 import { awaitReady } from './ops/admin/bring-up.ts'
 
-export function foundMesh(options: FoundOptions): Promise<KairosNode> {
+const JOINING = ['path', 'config', 'log', 'passphrase', 'name', 'profile', 'listen']
+
+export async function foundMesh(options: FoundOptions): Promise<KairosNode> {
+  requireKnownOptions(options, ...JOINING, 'cell')
   return bringUp(options, (io) => setUp(io, undefined, flagsOf(options), []))
 }
 
 export async function joinMesh(ticket: string | KairosNode, options: InvitedOptions): Promise<KairosNode> {
+  requireKnownOptions(options, ...JOINING, ...(ticket instanceof KairosNode ? ['invite'] : []))
   if (ticket instanceof KairosNode) return bringUp(options, (io) => setUpThrough(io, ticket, options), ticket.addresses)
   if (typeof ticket !== 'string')
     throw new CodedError('E_USAGE', 'joinMesh needs a ticket as its first argument', {
@@ -40,7 +45,9 @@ async function setUpThrough(io: Io, inviter: KairosNode, options: InvitedOptions
   return setUp(io, isMember ? undefined : await inviter.invite(options.invite), flagsOf(options), [])
 }
 
-export function openNode(options: OpenOptions): Promise<KairosNode> {
+export async function openNode(options: OpenOptions): Promise<KairosNode> {
+  // A program may open its node with the options with which it has made it.
+  requireKnownOptions(options, ...JOINING, 'cell', 'invite')
   return bringUp(options, async () => undefined)
 }
 

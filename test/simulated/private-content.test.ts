@@ -175,10 +175,37 @@ describe('content beside other operators', function () {
   it('is not given to the mesh by a glyph that names it', async () => {
     const [secret, file] = [await add('desk', 'passport'), mesh.stage.path('desk', 'gift.json')]
     await writeFile(file, JSON.stringify({ name: 'Gift', guidance: 'Rest.', media: [{ name: 'a.svg', cid: secret }] }))
-    expect((await mesh.kairos('desk', 'glyph', 'add', file)).stderr).to.match(/private\s+content/)
+    await mesh.did('desk', 'glyph', 'add', file)
+    await refused('third', secret)
+    expect((await mesh.kairos('desk', 'glyph', 'add', file, '--share', 'mesh')).stderr).to.match(/private\s+content/)
     await refused('third', secret)
     await mesh.did('desk', 'pin', 'add', secret, '--share', 'mesh')
-    await mesh.did('desk', 'glyph', 'add', file)
+    await mesh.did('desk', 'glyph', 'add', file, '--share', 'mesh')
+  })
+
+  it('includes a glyph until it is shared, and each version has the audience of the one before', async () => {
+    const file = mesh.stage.path('desk', 'evening.json')
+    const write = (guidance: string) => writeFile(file, JSON.stringify({ name: 'Evening', guidance }))
+    const cidOf = async (...args: string[]) => (await mesh.did('desk', 'glyph', ...args, '-q')).trim()
+    const update = (guidance: string) => write(guidance).then(() => cidOf('update', 'evening', file))
+    const isShared = async () => (await mesh.json('desk', 'glyph', 'ls', '--name', 'evening')).isShared
+    await write('One.')
+    await refused('third', await cidOf('add', file))
+    const second = await update('Two.')
+    await refused('third', second)
+    const gather = ['practice', 'gather', 'evening', '--at', '1h', '--for', '10m']
+    expect((await mesh.kairos('desk', ...gather)).stderr).to.include('--share')
+    expect(await isShared()).to.equal(false)
+    await mesh.did('desk', ...gather, '--share')
+    expect(await mesh.did('third', 'glyph', 'show', second)).to.include('Two.')
+    expect(await mesh.did('third', 'glyph', 'show', await update('Three.'))).to.include('Three.')
+    const fourth = await update('Four.')
+    await mesh.did('desk', 'glyph', 'share', 'evening', 'none')
+    await refused('third', fourth)
+    await cidOf('add', file)
+    expect((await mesh.kairos('desk', 'glyph', 'show', 'evening')).stderr).to.match(/version\s+4,\s+private/)
+    await mesh.did('desk', 'pin', 'rm', fourth)
+    expect(await isShared()).to.equal(false)
   })
 
   it('is not given to the mesh by a token that pins it as epochs, a glyph or a snapshot', async () => {

@@ -32,12 +32,16 @@ export function refuseDroppedOptions(program: Command, args: readonly string[]):
       throw new CodedError('E_USAGE', `${repeated} is given more than once, so nothing was done`, {
         hint: 'give one value, and run the command again for each further one',
       })
-    // commander accepts the options of `backup` after `backup verify` too. Only `attest verify` reads one of them.
-    for (const option of verb.parent === program ? [] : verb.parent!.options)
-      if (verb.parent!.getOptionValueSource(option.attributeName()) === 'cli' && option.long !== '--roots')
+    // commander accepts the options of `backup` after `backup verify` too. A verb gets those that it has too.
+    for (const option of verb.parent === program ? [] : verb.parent!.options) {
+      const key = option.attributeName()
+      if (verb.parent!.getOptionValueSource(key) !== 'cli' || option.long === '--roots') continue
+      if (!verb.options.some(({ long }) => long === option.long))
         throw new CodedError('E_USAGE', `${option.long} has no effect on ${listWords(verb).join(' ')}`, {
           hint: 'leave it out',
         })
+      verb.setOptionValueWithSource(key, verb.parent!.getOptionValue(key), 'cli')
+    }
   })
 }
 

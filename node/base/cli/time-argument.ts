@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from 'commander'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { usualTime } from '../../../protocols/shared/usual-time.ts'
 import { parseDuration } from '../config/units.ts'
 import { offsetOf, type Zone } from '../host/time-zone.ts'
@@ -22,6 +23,15 @@ export function readTime(text: string, zone?: Zone): number {
     throw new InvalidArgumentError(`${text} occurs twice, because the clocks go back. Add an offset such as +01:00.`)
   if (time >= 0) return Math.round(1000 * time)
   throw new InvalidArgumentError('Give a time such as 2026-03-01T12:00Z, or how long ago it was: 90m, 7d.')
+}
+
+/** Reads such a time for a program. @throws {CodedError} E_INVALID_INPUT */
+export function timeOf(text: string): number {
+  try {
+    return readTime(text)
+  } catch (cause) {
+    throw new CodedError('E_INVALID_INPUT', `${text} is not a time`, { hint: messageOf(cause), cause })
+  }
 }
 
 /** commander's parser for such a time. */

@@ -69,7 +69,7 @@ export function pinHandlers(node: NodeContext): Handler[] {
 /** Returns the mode of the claim that a removal would end. @throws {CodedError} E_PIN_UNKNOWN if there is none */
 export async function removedMode({ operations }: NodeContext, path: string, signal: AbortSignal) {
   const { cid, mode, claims } = await operations.pins.get(path, signal)
-  const meant = claims?.find(({ kind }) => kind === 'owner') ?? claims?.find(({ kind }) => kind === 'glyph')
+  const meant = claims?.find(({ kind }) => kind === 'owner') ?? claims?.find(({ kind }) => kind.endsWith('glyph'))
   if (claims === undefined || meant !== undefined) return meant?.mode ?? mode
   const kinds = new Set(claims.map(({ kind }) => kind))
   throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned by you, but claimed by: ${[...kinds].join(', ')}`, {

@@ -46,6 +46,7 @@ export {
   withAtLeast,
   withClaim,
   without,
+  PRIVATE_VERSION,
 } from './claims/claims.ts'
 export { featureClaims, ownerOf, requireOwnersRights, type ChangeValidator } from './claims/owners.ts'
 export {

@@ -191,7 +191,19 @@ const anyTime = z.iso.datetime({ offset: true, error: 'give a date, a time and a
 
 export const pinClaim = z
   .strictObject({
-    kind: z.enum(['owner', 'name', 'glyph', 'token', 'job', 'host', 'folder', 'update', 'readings', 'versions']),
+    kind: z.enum([
+      'owner',
+      'name',
+      'glyph',
+      'privateglyph',
+      'token',
+      'job',
+      'host',
+      'folder',
+      'update',
+      'readings',
+      'versions',
+    ]),
     id: z
       .string()
       .regex(/^[\x21-\x7e]{1,128}$/)

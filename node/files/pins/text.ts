@@ -87,6 +87,7 @@ export function claimText({ kind, id = '', expires }: PinClaim): string {
     name: `the name ${name}`,
     versions: 'the versions of names',
     glyph: 'the glyph',
+    privateglyph: 'the glyph',
     token: `the token of ${id}`,
     job: 'a job',
     update: 'an update',

@@ -36,6 +36,7 @@ function rowsOf(tree: Tree, pin: AgreedPin, { reason, audience }: Grant): Shared
   if (reason === 'pin') return [row]
   if (reason === 'public') return [{ ...row, audience: ['public'], end: command('pin add', [cid, '--no-public']) }]
   if (reason === 'copy') return [{ ...row, end: command('pin add', [cid, '--without', audience.join(',')]) }]
-  if (reason === 'glyph' || reason === 'snapshot') return [{ ...row, end: command('pin rm', [cid]) }]
+  if (reason === 'glyph') return [{ ...row, end: command('glyph share', [cid, 'none']) }]
+  if (reason === 'snapshot') return [{ ...row, end: command('pin rm', [cid]) }]
   return reason === 'release' ? [{ ...row, end: null }] : []
 }

@@ -1,4 +1,4 @@
-import type { Command } from 'commander'
+import { Argument, Option, type Command } from 'commander'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
@@ -15,7 +15,16 @@ import { BYTES_TYPE } from '../../base/http/route.ts'
 import { formatGlyph } from './front-matter.ts'
 import { glyphFiles, readGlyph } from './glyph-files.ts'
 import { fileNameOf, glyphMeant } from './meant.ts'
-import { addGlyph, addIncludedGlyphs, getGlyph, listGlyphs, type GlyphDocument, type GlyphRow } from './routes.ts'
+import {
+  addGlyph,
+  addIncludedGlyphs,
+  AUDIENCES,
+  getGlyph,
+  listGlyphs,
+  type GlyphAudience,
+  type GlyphDocument,
+  type GlyphRow,
+} from './routes.ts'
 import { GLYPH_FILE } from './schema.ts'
 import { glyphText, rowsText } from './text.ts'
 
@@ -27,7 +36,7 @@ export const register: Register = (program, io) => {
     .command('glyph')
     .description('manage glyphs: small signed exercises, such as a breathing rhythm')
   examples(glyph, 'kairos glyph ls', 'kairos glyph ls sleep', 'kairos glyph show resonance')
-  for (const registerOne of [registerAdd, registerLs, registerShow, registerUpdate, registerExport])
+  for (const registerOne of [registerAdd, registerLs, registerShow, registerUpdate, registerShare, registerExport])
     registerOne(glyph, io)
 }
 
@@ -36,27 +45,30 @@ function registerAdd(glyph: Command, io: Io): void {
     .command('add [path...]')
     .description('sign and pin glyph files, or folders of them, together with their media')
     .option('--included', 'add the glyphs that come with Kairos')
-    .action(async (paths: string[], { included }: { included?: true }) => {
+    .addOption(
+      new Option('--share <audience>', 'who outside the cell may read them; by default nobody').choices(AUDIENCES),
+    )
+    .action(async (paths: string[], { included, share }: { included?: true; share?: GlyphAudience }) => {
       if (included === undefined && paths.length === 0)
         throw new CodedError('E_USAGE', 'the path is missing', { hint: 'name a file or a folder, or give --included' })
-      if (included) await addIncluded(io)
-      await addAll(io, paths)
+      if (included) await addIncluded(io, share)
+      await addAll(io, paths, share)
     })
   examples(command, 'kairos glyph add --included', 'kairos glyph add bootstrap/glyphs/box.md')
 }
 
-async function addIncluded(io: Io): Promise<void> {
-  const { added } = await createClient(io).ask(addIncludedGlyphs)
+async function addIncluded(io: Io, share: GlyphAudience | undefined): Promise<void> {
+  const { added } = await createClient(io).ask(addIncludedGlyphs, { share })
   for (const document of added) await io.row(document, () => addedText(io, document))
   const isText = !io.flags.json && !io.flags.quiet
   if (added.length === 0 && isText) await io.write('unchanged: the included glyphs are already there\n')
 }
 
 /** Adds several glyphs at a time and reports them in order. It continues after a refusal, and says why. */
-async function addAll(io: Io, paths: string[]): Promise<void> {
+async function addAll(io: Io, paths: string[], share: GlyphAudience | undefined): Promise<void> {
   const files = (await Promise.all(paths.map(glyphFiles))).flat()
   const client = createClient(io)
-  const add = async (file: string) => client.ask(addGlyph, { glyph: await readGlyph(file, adding(client)) })
+  const add = async (file: string) => client.ask(addGlyph, { glyph: await readGlyph(file, adding(client)), share })
   const failed: unknown[] = []
   for (let at = 0; at < files.length; at += AT_ONCE) {
     const results = await Promise.allSettled(files.slice(at, at + AT_ONCE).map(add))
@@ -140,7 +152,7 @@ function registerShow(glyph: Command, io: Io): void {
 function registerUpdate(glyph: Command, io: Io): void {
   const command = glyph
     .command('update <glyph> <path>')
-    .description('publish the next version of a glyph and move its pin to it')
+    .description('sign the next version of a glyph and move its pin to it')
     .action(async (text: string, path: string) => {
       const client = createClient(io)
       const files = await glyphFiles(path)
@@ -154,6 +166,23 @@ function registerUpdate(glyph: Command, io: Io): void {
       await io.document(document, () => addedText(io, document))
     })
   examples(command, 'kairos glyph update box bootstrap/glyphs/box.md')
+}
+
+function registerShare(glyph: Command, io: Io): void {
+  const command = glyph
+    .command('share <glyph>')
+    .addArgument(new Argument('<audience>', 'who outside the cell may read it').choices(AUDIENCES))
+    .description('share a glyph and its media with the mesh, or make it private again')
+    .action(async (text: string, share: GlyphAudience) => {
+      const client = createClient(io)
+      const { glyph } = await client.ask(getGlyph, { path: await glyphMeant(client, text) })
+      const document = await client.ask(addGlyph, { glyph, share })
+      await io.document(
+        document,
+        () => `${printable(glyph.name)} is ${share === 'mesh' ? 'shared with the mesh' : 'private'}`,
+      )
+    })
+  examples(command, 'kairos glyph share box mesh', 'kairos glyph share box none')
 }
 
 function registerExport(glyph: Command, io: Io): void {

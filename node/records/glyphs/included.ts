@@ -1,15 +1,20 @@
 import { fileURLToPath } from 'node:url'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { glyphFiles, readGlyph } from './glyph-files.ts'
-import type { GlyphDocument } from './routes.ts'
+import type { GlyphAudience, GlyphDocument } from './routes.ts'
 import type { Glyphs } from './service.ts'
-import { folded } from './words.ts'
+import { folded } from '../../base/text/words.ts'
 
 /** In the package, the code is in `dist`, and the glyphs are beside that folder. */
 const FOLDER = new URL('bootstrap/glyphs', new URL('../../..', import.meta.url).href.replace(/dist\/$/, ''))
 
 /** Adds the glyphs that come with the program. Names that are taken are left out, because verbs find a glyph by its name. */
-export async function addIncluded(node: NodeContext, glyphs: Glyphs, signal: AbortSignal): Promise<GlyphDocument[]> {
+export async function addIncluded(
+  node: NodeContext,
+  glyphs: Glyphs,
+  share: GlyphAudience | undefined,
+  signal: AbortSignal,
+): Promise<GlyphDocument[]> {
   const taken = new Set<string>()
   for await (const { name } of glyphs.find({}, signal)) taken.add(folded(name))
   const addFile = async (path: string, content: AsyncIterable<Uint8Array>): Promise<string> => {
@@ -23,7 +28,7 @@ export async function addIncluded(node: NodeContext, glyphs: Glyphs, signal: Abo
   }
   const add = async (file: string): Promise<GlyphDocument[]> => {
     const draft = await readGlyph(file, addFile)
-    return taken.has(folded(draft.name)) ? [] : [await glyphs.add(draft, signal)]
+    return taken.has(folded(draft.name)) ? [] : [await glyphs.add(draft, share, signal)]
   }
   return (await Promise.all((await glyphFiles(fileURLToPath(FOLDER))).map(add))).flat()
 }

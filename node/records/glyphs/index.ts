@@ -2,5 +2,5 @@
 export { glyphIn } from './block.ts'
 export { pacedBreath } from './breath.ts'
 export { fileNameOf, glyphMeant } from './meant.ts'
-export { getGlyph, listGlyphs, type GlyphRow } from './routes.ts'
+export { addGlyph, getGlyph, listGlyphs, type GlyphRow } from './routes.ts'
 export { sentencesOf, spokenText } from './spoken.ts'

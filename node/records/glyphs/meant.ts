@@ -3,23 +3,25 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
 import { askRole } from '../../base/cli/own-view.ts'
 import { contentMeant } from '../../files/pins/index.ts'
-import { listGlyphs, type GlyphDocument } from './routes.ts'
-import { folded } from './words.ts'
+import { listGlyphs, type GlyphDocument, type GlyphRow } from './routes.ts'
+import { folded } from '../../base/text/words.ts'
+
+const MAX_NAMED = 5
 
 /** Accepts a glyph's name in any letter case, or any spelling of a CID. */
 export async function glyphMeant(client: Client, text: string): Promise<string> {
   if (contentPath(text) !== undefined || isNamed(text)) return contentMeant(client, text)
   // A glyph can be read, spoken and set as a reminder while the cell has no quorum.
-  const cids = await glyphsCalled(client, text, false).catch((error: unknown): string[] | Promise<string[]> => {
+  const rows = await glyphsCalled(client, text, false).catch((error: unknown): GlyphRow[] | Promise<GlyphRow[]> => {
     if (codeOf(error) === 'E_NOT_IN_ROLE') return []
     return codeOf(error) === 'E_NO_QUORUM' ? glyphsCalled(client, text, true) : Promise.reject(error)
   })
-  const [first, second] = cids
+  const [first, second] = rows
   if (second !== undefined)
-    throw new CodedError('E_INVALID_INPUT', `${cids.length} glyphs are called ${text}`, {
-      hint: `give the CID: ${first} or ${second}`,
+    throw new CodedError('E_INVALID_INPUT', `${rows.length} glyphs are called ${text}`, {
+      hint: `give the CID: ${rows.slice(0, MAX_NAMED).map(toldApart).join(' or ')}`,
     })
-  if (first !== undefined) return first
+  if (first !== undefined) return first.cid
   const role = await askRole(client)
   if (role === 'witness' || role === 'relay')
     throw new CodedError('E_NOT_IN_ROLE', `a ${role} cannot know whether a glyph of its cell is called ${text}`, {
@@ -30,11 +32,13 @@ export async function glyphMeant(client: Client, text: string): Promise<string> 
   })
 }
 
-async function glyphsCalled(client: Client, text: string, stale: boolean): Promise<string[]> {
-  const cids: string[] = []
-  for await (const { name, cid } of client.rows(listGlyphs, { name: text.slice(0, 255), ...(stale && { stale }) }))
-    if (folded(name) === folded(text)) cids.push(cid)
-  return cids
+async function glyphsCalled(client: Client, text: string, stale: boolean): Promise<GlyphRow[]> {
+  const rows = await Array.fromAsync(client.rows(listGlyphs, { name: text.slice(0, 255), ...(stale && { stale }) }))
+  return rows.filter(({ name }) => folded(name) === folded(text))
+}
+
+function toldApart({ cid, symbol, harmony, breath, version, isShared }: GlyphRow): string {
+  return `${cid} (${[symbol, harmony, breath, `version ${version}`, isShared ? 'shared' : 'private'].filter(Boolean).join(', ')})`
 }
 
 /** A name for a file or a folder that is made of a glyph. */

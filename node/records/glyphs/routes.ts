@@ -1,9 +1,16 @@
 import { z } from 'zod'
-import { nothing, stale, cidPath as path } from '../../base/http/shapes.ts'
+import { stale, cidPath as path } from '../../base/http/shapes.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { glyph, glyphDraft } from './schema.ts'
 
 const search = z.string().max(255).exactOptional()
+
+export const AUDIENCES = ['mesh', 'none'] as const
+export type GlyphAudience = (typeof AUDIENCES)[number]
+const share = z
+  .enum(AUDIENCES)
+  .exactOptional()
+  .describe('Who outside the cell may read it. A new glyph is private, and a pinned one keeps its audience')
 
 const glyphRow = z
   .object({
@@ -13,6 +20,7 @@ const glyphRow = z
     harmony: z.string(),
     breath: z.string().describe('Such as 4-7-8'),
     version: z.string(),
+    isShared: z.boolean().describe('Whether it is shared with the mesh'),
     unread: z.string().exactOptional().describe('Why its text could not be searched; the glyph may still match'),
   })
   .meta({ id: 'GlyphRow' })
@@ -60,8 +68,8 @@ export const addGlyph = defineRoute({
   action: 'glyph.write',
   summary:
     'Signs a glyph, unless it comes signed, and pins it with its media, which were added before. With `replaces` it is ' +
-    'the next version of that one, and is pinned in its place.',
-  params: z.strictObject({ glyph: glyphDraft, replaces: path.exactOptional() }),
+    'the next version of that one, is pinned in its place, and has its audience.',
+  params: z.strictObject({ glyph: glyphDraft, replaces: path.exactOptional(), share }),
   answers: { document: glyphDocument },
 })
 
@@ -72,6 +80,6 @@ export const addIncludedGlyphs = defineRoute({
   action: 'glyph.write',
   subject: [],
   summary: 'Signs and pins the glyphs that come with Kairos, except where a glyph of the same name is pinned.',
-  params: nothing,
+  params: z.strictObject({ share }),
   answers: { document: z.object({ added: z.array(glyphDocument) }) },
 })

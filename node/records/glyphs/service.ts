@@ -1,17 +1,32 @@
 import { CID } from 'multiformats/cid'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
-import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { followedLinks } from '../../files/content/index.ts'
 import { MESH } from '../../base/host/audience.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { readsOf, releaseFor, requireNoPrivateLink, waitForCopy, type PinDocument } from '../../files/pins/index.ts'
+import {
+  PRIVATE_VERSION,
+  readsOf,
+  releaseFor,
+  requireNoPrivateLink,
+  waitForCopy,
+  type PinDocument,
+} from '../../files/pins/index.ts'
 import { serve } from '../../base/http/serve.ts'
+import { folded, wordsOf } from '../../base/text/words.ts'
 import { blockOf, checkIsGlyph, glyphIn, guidanceIn, isSigned, signed } from './block.ts'
 import { breathText } from './breath.ts'
-import { addGlyph, addIncludedGlyphs, getGlyph, listGlyphs, type GlyphDocument, type GlyphRow } from './routes.ts'
+import {
+  addGlyph,
+  addIncludedGlyphs,
+  getGlyph,
+  listGlyphs,
+  type GlyphAudience,
+  type GlyphDocument,
+  type GlyphRow,
+} from './routes.ts'
 import { unknownIn, type Glyph, type GlyphDraft } from './schema.ts'
-import { folded, harmonyKey, wordsOf } from './words.ts'
 
 /** Marks a pin as a glyph. The pinset is indexed by this, so listing glyphs does not need to read them. */
 const TYPE = { type: 'glyph' }
@@ -20,6 +35,12 @@ const PAGE = 1000
 const READ_PAGE = 100
 /** A search does not wait long for a glyph that nobody has. */
 const READ_TIMEOUT_MS = 5000
+
+/** The key by which the pinset is indexed. Lists show it, so it keeps its accents. */
+const harmonyKey = (text: string): string => text.normalize('NFC').toLowerCase()
+
+const isSharedIn = (pin: PinDocument | undefined): boolean =>
+  pin?.metadata['type'] === TYPE.type && 'version' in pin.metadata
 
 type Search = { text?: string; name?: string; harmony?: string; stale?: boolean }
 
@@ -33,11 +54,15 @@ export function create(node: NodeContext): RunningFeature {
         return glyphs.document(cid, await glyphs.read(cid, signal))
       }),
       serve(addIncludedGlyphs, async (call) => ({
-        added: await (await import('./included.ts')).addIncluded(node, glyphs, call.signal),
+        added: await (await import('./included.ts')).addIncluded(node, glyphs, call.params.share, call.signal),
       })),
-      serve(addGlyph, ({ params: { glyph, replaces }, signal }) =>
-        replaces === undefined ? glyphs.add(glyph, signal) : glyphs.update(replaces, glyph, signal),
-      ),
+      serve(addGlyph, ({ params: { glyph, replaces, share }, signal }) => {
+        if (replaces === undefined) return glyphs.add(glyph, share, signal)
+        if (share === undefined) return glyphs.update(replaces, glyph, signal)
+        throw new CodedError('E_PARAMETER', 'a new version has the audience of the version before', {
+          hint: 'leave out `share`, and change the audience with `kairos glyph share`',
+        })
+      }),
     ],
   }
 }
@@ -65,14 +90,18 @@ export class Glyphs {
     return this.#node.content.fetching()(cid, signal)
   }
 
-  async add(draft: GlyphDraft, signal: AbortSignal): Promise<GlyphDocument> {
+  async add(draft: GlyphDraft, share: GlyphAudience | undefined, signal: AbortSignal): Promise<GlyphDocument> {
     if (draft.signature !== undefined && !isSigned(draft))
       throw new CodedError('E_GLYPH_SIGNATURE', `${draft.name} was changed after its author had signed it`, {
         hint: 'publish a new version with `kairos glyph update`, or remove its author and signature to add it as your own',
       })
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, draft.version ?? 1)
-    return this.#keep(glyph, signal, async (cid) => {
-      await this.#pin(cid, glyph, {}, signal)
+    const before = await this.#node.operations.pins
+      .get(`${(await blockOf(glyph)).cid}`, signal)
+      .catch((error: unknown) => (codeOf(error) === 'E_PIN_UNKNOWN' ? undefined : Promise.reject(error)))
+    const isShared = share === undefined ? isSharedIn(before) : share === 'mesh'
+    return this.#keep(glyph, isShared, signal, async (cid) => {
+      await this.#pin(cid, glyph, { others: before?.metadata ?? {}, isShared }, signal)
       const reason = await waitForCopy(this.#node.operations.pins, cid, signal)
       if (reason === undefined) return
       throw new CodedError('E_TIMEOUT', `${glyph.name} is added, but no member holds it: ${reason}`, {
@@ -87,13 +116,15 @@ export class Glyphs {
     const before = await pins.get(path, signal)
     const { version } = await this.read(CID.parse(before.cid), signal)
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, version + 1, before.cid)
-    return this.#keep(glyph, signal, async (cid) => {
+    const isShared = isSharedIn(before)
+    return this.#keep(glyph, isShared, signal, async (cid) => {
       if (cid === before.cid)
         throw new CodedError('E_INVALID_INPUT', `${before.name} already has this content, so nothing changed`)
       // Only the glyph's claim moves. A pin that only the owner claims lists no claims.
-      const which = before.claims?.some(({ kind }) => kind === 'glyph') === true ? { claim: 'glyph' as const } : {}
+      const which =
+        before.claims?.some(({ kind }) => kind.endsWith('glyph')) === true ? { claim: 'glyph' as const } : {}
       await pins.update(before.cid, cid, { keep: true, ...which }, signal)
-      await this.#pin(cid, glyph, before.metadata, signal)
+      await this.#pin(cid, glyph, { others: before.metadata, isShared }, signal)
       await releaseFor(pins, { from: before.cid, to: cid, ...which }, signal)
     })
   }
@@ -120,10 +151,11 @@ export class Glyphs {
 
   /** @returns undefined if the glyph lacks one of the words */
   async #rowWith(words: readonly string[], pin: PinDocument, signal: AbortSignal): Promise<GlyphRow | undefined> {
-    const { symbol = '', harmony = '', breath = '', version = '' } = pin.metadata
-    const row = { cid: pin.cid, name: pin.name, symbol, harmony, breath, version }
+    const { symbol = '', harmony = '', breath = '', version = pin.metadata[PRIVATE_VERSION] ?? '' } = pin.metadata
+    const texts = { cid: pin.cid, name: pin.name, symbol, harmony, breath, version }
+    const row = { ...texts, isShared: isSharedIn(pin) }
     const isIn = (text: string): boolean => words.every((word) => text.includes(word))
-    const shown = folded(Object.values(row).join(' '))
+    const shown = folded(Object.values(texts).join(' '))
     if (isIn(shown)) return row
     try {
       const guidance = guidanceIn(await this.#block(CID.parse(pin.cid), signal))
@@ -138,7 +170,12 @@ export class Glyphs {
   }
 
   /** Protects the glyph's block and its media, which may have just been added, until the glyph is pinned. */
-  async #keep(glyph: Glyph, signal: AbortSignal, pin: (cid: string) => Promise<unknown>): Promise<GlyphDocument> {
+  async #keep(
+    glyph: Glyph,
+    isShared: boolean,
+    signal: AbortSignal,
+    pin: (cid: string) => Promise<unknown>,
+  ): Promise<GlyphDocument> {
     const { content } = this.#node
     const { cid, bytes } = await blockOf(glyph)
     const lease = content.local.hold()
@@ -147,7 +184,7 @@ export class Glyphs {
       await content.put(cid, bytes, lease)
       // A glyph with links may name private content, so publishing it needs a confirmation.
       if (followedLinks(cid, bytes).length === 0) await content.built.add([cid])
-      else await this.#checkLinks(cid, signal)
+      else if (isShared) await this.#checkLinks(cid, signal)
       await pin(cid.toString())
     } finally {
       lease.release()
@@ -162,13 +199,25 @@ export class Glyphs {
     return requireNoPrivateLink(this.#node, { root, audience: MESH, hint }, signal)
   }
 
-  #pin(cid: string, glyph: Glyph, others: Record<string, string>, signal: AbortSignal): Promise<PinDocument> {
+  #pin(
+    cid: string,
+    glyph: Glyph,
+    { others, isShared }: { others: Record<string, string>; isShared: boolean },
+    signal: AbortSignal,
+  ): Promise<PinDocument> {
     const { name, symbol, harmony, breath, version } = glyph
-    const { symbol: _symbol, harmony: _harmony, breath: _breath, ...kept } = others
+    const {
+      symbol: _symbol,
+      harmony: _harmony,
+      breath: _breath,
+      version: _version,
+      [PRIVATE_VERSION]: _private,
+      ...kept
+    } = others
     const metadata = {
       ...kept,
       ...TYPE,
-      version: String(version),
+      [isShared ? 'version' : PRIVATE_VERSION]: String(version),
       ...(symbol !== undefined && { symbol }),
       ...(harmony !== undefined && { harmony: harmonyKey(harmony) }),
       ...(breath !== undefined && { breath: breathText(breath) }),

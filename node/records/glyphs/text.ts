@@ -1,12 +1,27 @@
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { list, printable } from '../../base/cli/text.ts'
+import { folded } from '../../base/text/words.ts'
 import { breathText } from './breath.ts'
 import type { GlyphDocument, GlyphRow } from './routes.ts'
 import type { Glyph } from './schema.ts'
 
 export function rowsText(rows: readonly GlyphRow[], width: number | undefined): string {
-  const cells = rows.map(({ symbol, name, harmony, breath, cid }) => [symbol, name, harmony, breath, cid])
-  return narrowTable(['', 'NAME', 'HARMONY', 'BREATH', 'CID'], cells, width, { ids: ['CID'], drop: ['CID', 'HARMONY'] })
+  const hasShared = rows.some(({ isShared }) => isShared)
+  const cells = rows.map(({ symbol, name, harmony, breath, isShared, cid }) => [
+    symbol,
+    name,
+    harmony,
+    breath,
+    ...(hasShared ? [isShared ? 'mesh' : '-'] : []),
+    cid,
+  ])
+  // Only the CID tells two glyphs of one name apart.
+  const hasTwins = new Set(rows.map(({ name }) => folded(name))).size < rows.length
+  const header = ['', 'NAME', 'HARMONY', 'BREATH', ...(hasShared ? ['SHARED'] : []), 'CID']
+  return narrowTable(header, cells, width, {
+    ids: ['CID'],
+    drop: hasTwins ? ['HARMONY', 'BREATH'] : ['CID', 'HARMONY'],
+  })
 }
 
 export function glyphText({ cid, glyph, authorName, unknown }: GlyphDocument, width: number | undefined): string {

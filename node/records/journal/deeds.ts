@@ -97,6 +97,7 @@ export const DEEDS: Readonly<Record<string, string>> = {
   'members/rm': 'Removing a member',
   'members/sleeps': 'Letting a member sleep',
   'members/undrain': 'Ending the draining of a member',
+  'memory/forget': 'Forgetting a memory',
   'memory/keep': 'Changing how journals are kept',
   'memory/recover': 'Recovering sealed journals',
   'memory/seal': 'Sealing the journals',

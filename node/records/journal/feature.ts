@@ -4,9 +4,20 @@ import { ERRORS } from './errors.ts'
 import { QUERIES } from './queries.ts'
 import type { PeerId } from '@libp2p/interface'
 import type { Part } from './past/parts.ts'
+import type { KeptRemark } from './remarks/format.ts'
 import type { MemoryDocument, WitnessRow } from './schemas.ts'
 
+export type SoughtSnapshot = { cid: string } | { writer: string; time: number; index: number }
+/** With `isInJournal`, an earlier release has written the text of the memory into its entry. */
+export type FoundSnapshot = { writer: string; time: number; index: number; isInJournal: boolean }
+
 export interface Journals {
+  findSnapshot(sought: SoughtSnapshot, signal: AbortSignal): Promise<FoundSnapshot | undefined>
+  /** Yields the texts of memories that this node has. */
+  listRemarks(): AsyncIterable<KeptRemark>
+  keepRemarks(remarks: readonly KeptRemark[]): Promise<void>
+  /** Resolves when a memory that the cell has forgotten is erased here, and at its writer if that can be reached. */
+  erase(key: string): Promise<void>
   /** Lists the journals of other nodes that this node follows. */
   listFollowed(): WitnessRow[]
   /** Lists the snapshots that a node took between two times, in Unix ms. */
@@ -37,6 +48,7 @@ export const journal: Feature<Journals> = defineFeature<Journals>({
   routes: () => import('./routes.ts'),
   routePaths: ['/api/v1/journal', '/tlog', '/api/v1/witness$', '/api/v1/witness/status'],
   peerRoutes: () => import('./peer-routes.ts'),
+  commands: () => import('./remarks/commands.ts'),
   config: () => import('./config.ts'),
   queries: QUERIES,
   departure: {

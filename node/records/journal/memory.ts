@@ -32,20 +32,32 @@ export async function wasKilled(store: ReadableJournal): Promise<boolean> {
   return !isStop(readEntry(bytes!))
 }
 
-/** What the author of a snapshot adds. The record is JSON text, which the journal keeps exactly and within a known size. */
-export type Remark = { note: string; record?: string }
+/**
+ * What the author of a snapshot adds. The record is JSON text, which is kept exactly and within a known size. An entry of
+ * today has only the `hash` of both, and an empty note.
+ */
+export type Remark = { note: string; record?: string; hash?: string }
 
 export function remarkOf(entry: Entry | undefined): Remark | undefined {
   const data = entry?.kind === 'event' && entry.type === SNAPSHOT ? (entry.data as Partial<Remark> | null) : null
   if (typeof data?.note !== 'string') return undefined
+  if (typeof data.hash === 'string') return { note: '', hash: data.hash.slice(0, 64) }
   return { note: data.note, ...(typeof data.record === 'string' && { record: data.record }) }
 }
 
+/** Another node may have written the record, so it may be anything. */
+export function recordIn({ record }: Remark): Record<string, unknown> | undefined {
+  const value = record === undefined ? undefined : orUndefined(() => JSON.parse(record))
+  return typeof value === 'object' && value !== null && !Array.isArray(value) ? value : undefined
+}
+
+/** @param remark - a hash in it means that its text was not found */
 export function documentOf(index: number, entry: PhaseEntry, remark: Remark | undefined): MemoryDocument {
-  // Another node may have written the entry.
-  const record = orUndefined(() => JSON.parse(remark?.record ?? 'null'))
-  const isRecord = typeof record === 'object' && record !== null && !Array.isArray(record)
-  const said = { ...(remark && { note: remark.note }), ...(isRecord && { record }) }
+  const record = remark && recordIn(remark)
+  const said =
+    remark?.hash === undefined
+      ? remark && { note: remark.note, ...(record && { record }) }
+      : { isTextMissing: true as const }
   return { index, time: iso(entry.t), ...valuesOf(entry), ...said }
 }
 
@@ -141,15 +153,19 @@ function requireRunning(time: number, last: Entry, next: Entry | undefined, peer
 }
 
 /**
- * Returns the snapshot with this remark that was recorded from `begin` on.
+ * Returns the snapshot with this hash that was recorded from `begin` on.
  *
  * @throws {CodedError} E_JOURNAL_EMPTY if the journal did not take it
  */
-export async function snapshotFrom(store: ReadableJournal, begin: number, remark: Remark): Promise<MemoryDocument> {
+export async function snapshotFrom(
+  store: ReadableJournal,
+  begin: number,
+  hash: string,
+  remark: Remark,
+): Promise<MemoryDocument> {
   let before: Entry | undefined
   for await (const [index, entry] of entriesFrom(store, begin)) {
-    if (before?.kind === 'phase' && JSON.stringify(remarkOf(entry)) === JSON.stringify(remark))
-      return documentOf(index - 1, before, remark)
+    if (before?.kind === 'phase' && remarkOf(entry)?.hash === hash) return documentOf(index - 1, before, remark)
     before = entry
   }
   throw new CodedError(

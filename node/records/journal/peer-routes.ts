@@ -10,6 +10,7 @@ import {
 } from '../../../protocols/journal/stretches.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
 import { definePeerRoute } from '../../base/http/peer-route.ts'
+import { memoryKey, saltedRemark } from './remarks/format.ts'
 
 /** The entries of one answer, which are a bundle of tlog-tiles. */
 export const MAX_ENTRIES = 256
@@ -97,4 +98,26 @@ export const takeJournals = definePeerRoute({
   summary: 'Copies the journals that only the caller has, and says after at most 20 s whether that is done.',
   params: z.strictObject({}),
   answers: { document: z.boolean() },
+})
+
+export const MAX_REMARKS = 128
+const keys = z.strictObject({ keys: z.array(memoryKey).max(MAX_REMARKS) })
+
+export const readRemarks = definePeerRoute({
+  ...ofJournals,
+  name: 'journal/remarks',
+  silenceMs: 10_000,
+  summary: 'Returns the notes and records of memories to the cell, except for its relays.',
+  params: keys,
+  answers: { document: z.array(z.union([saltedRemark, z.literal('forgotten'), z.null()])).max(MAX_REMARKS) },
+})
+
+export const forgetRemarks = definePeerRoute({
+  name: 'journal/forget',
+  from: 'full nodes of the cell',
+  needToAnswer: 'everybody',
+  isRepeatable: true,
+  summary: 'Erases the notes and records of those memories of this node that its cell has forgotten.',
+  params: keys,
+  answers: { document: z.null() },
 })

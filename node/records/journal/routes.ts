@@ -14,11 +14,11 @@ import {
   witnessStatus,
 } from './schemas.ts'
 
-/** A record and the longest note fit into one entry. */
 const MAX_RECORD_BYTES = 2048
 
 /** The maximum is the latest time that a `Date` can hold. */
 const time = z.number().int().min(0).max(8.64e15)
+const moment = z.string().max(64)
 const index = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER)
 const whose = peer.exactOptional().describe('Name or peer id of the journal’s node; this node by default')
 
@@ -122,11 +122,23 @@ export const listSnapshots = defineRoute({
   path: '/api/v1/journal/snapshots',
   policy: 'read',
   action: 'journal.read',
-  summary: 'Lists the snapshots that a node took in a range of time, with their notes and records, oldest first.',
+  peers: { from: 'cell', isPreparedLocally: true },
+  summary: 'Finds the memories of a node or of the whole cell by time and by words, with their notes and records.',
   params: z.strictObject({
     from: time.default(0).describe('From this time on, Unix ms'),
     to: time.exactOptional().describe('Up to this time, Unix ms'),
+    since: moment.exactOptional().describe('As `from`, but spelt as on the command line, such as 7d or 2026-03-01'),
+    until: moment.exactOptional().describe('As `to`, and spelt as `since`'),
     peer: whose,
+    all: z.boolean().exactOptional().describe('The memories of all nodes of the cell'),
+    text: z.string().max(1000).exactOptional().describe('Only those whose note or record has all these words'),
+    limit: z.number().int().min(1).max(1_000_000).exactOptional().describe('The most memories; by default all'),
+    newestFirst: z.boolean().exactOptional().describe('By default the oldest comes first'),
+    after: z
+      .string()
+      .regex(/^\d{16}-\d{12,16}-\w{1,8}$/, 'is not the cursor of a memory')
+      .exactOptional()
+      .describe('`cursor` of the last memory of the previous page'),
   }),
   answers: { rows: memoryDocument },
 })

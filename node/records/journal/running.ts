@@ -1,20 +1,20 @@
-import { hash } from 'node:crypto'
+import { hash, randomBytes } from 'node:crypto'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { PeerId } from '@libp2p/interface'
 import { checkpointText, formatNote, formatVerifierKey } from '../../../consensus/tlog/index.ts'
 import type { Role } from '../../../protocols/admission/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import { someOf } from '../../base/cli/text.ts'
-import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
+import type { Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
 import { openDatabase, type Database } from '../../base/storage/database.ts'
 import { directorySize } from '../../base/storage/directory-size.ts'
 import { RECOVER_HINT } from '../../base/storage/storage-error.ts'
 import type { JournalConfig } from './config.ts'
-import { JournalCopies, MAX_JOURNALS } from './copies.ts'
+import { JournalCopies } from './copies.ts'
 import { Cosignatures } from './cosignatures.ts'
 import type { UntimedEntry } from './entries.ts'
+import { checkRewritten, checkWriting, FULL, TOO_LARGE } from './findings.ts'
 import { RestAnnouncer, restsAt } from './resting.ts'
 import { Journal, signHead } from './journal.ts'
 import { sparingLowPower } from './low-power.ts'
@@ -23,6 +23,8 @@ import { GAP, SNAPSHOT, snapshotFrom, STOPPED, wasKilled, type Remark } from './
 import { keyOfOrigin, originOf } from './origin.ts'
 import { OutsideWitnesses } from './outside-witnesses.ts'
 import { prove } from './reader.ts'
+import { hashOf, SALT_BYTES } from './remarks/format.ts'
+import { Remarks, serveRemarks } from './remarks/remarks.ts'
 import { openRemote, type RemoteJournal } from './remote.ts'
 import type { JournalHead, MemoryDocument, WitnessRow } from './schemas.ts'
 import { listen, phaseOf } from './sources.ts'
@@ -44,11 +46,6 @@ const LEVEL = { cacheSize: 1_048_576, writeBufferSize: 1_048_576 }
 /** Marks, with the time, a database that began with a default limit on its size. An upgrade deletes no history. */
 const BOUNDED = 'bounded'
 const TRIMMED = 'trimmed'
-const TOO_LARGE = warning(
-  'journal limit',
-  'the journals exceed journal.max_bytes, although they have been shortened',
-  'raise journal.max_bytes, or begin a new journal with `kairos journal renew`',
-)
 /** The key of the current journal's number, which rises when a journal is abandoned. */
 const GENERATION = 'generation'
 /** The bytes that precede the hash in the CID of a raw SHA-256 block. */
@@ -56,19 +53,14 @@ const CID_PREFIX = Uint8Array.of(0x01, 0x55, 0x12, 0x20)
 const MEMBERS: Role[] = ['full', 'light', 'witness', 'relay']
 /** Whose journals a node keeps copies of. */
 export const COPIES = { full: 'cell', witness: 'mesh', light: 'none', relay: 'none' } as const
-const MAX_WAITING = 10_000
 /** The time limit for all the reads that one query makes from a remote journal. */
 const REMOTE_MS = 30_000
-const FULL = warning(
-  'witness',
-  `this node follows ${MAX_JOURNALS} journals, and has no room for more`,
-  'revoke the nodes that are gone for good, or add witnesses to the mesh, and full nodes to a cell with many light nodes',
-)
 
 /** This node's journal at run time: its store, the sources of its entries, and the answers to peers. */
 export class RunningJournal {
   past!: Past
   exchange!: Exchange
+  remarks!: Remarks
   /** When this database was created, in Unix ms. It is NaN if an earlier release did that. */
   createdAt = NaN
   /** The journals that this node has left, by their numbers. */
@@ -152,7 +144,9 @@ export class RunningJournal {
     if (config.memory.temporal_signatures) announceHead(() => this.#headCid())
     const copies = COPIES[this.#node.membership.self.role]
     const [node, { signal }, listJournals] = [this.#node, this.#stopped, () => this.#listJournals()]
-    this.past = new Past({ node, database: this.#database, listJournals, keptFrom: this.#keptFrom, signal })
+    const remarks = (this.remarks = new Remarks(node, this.#database, signal))
+    remarks.start()
+    this.past = new Past({ node, database: this.#database, remarks, listJournals, keptFrom: this.#keptFrom, signal })
     this.exchange = new Exchange(node, this.past, signal)
     if (copies !== 'none') await this.#startCopies(copies)
     await Promise.all([this.#noteOwner(), this.past.start()])
@@ -188,6 +182,7 @@ export class RunningJournal {
       await this.#outside.stop()
       await this.#copies?.stop()
       await (this.exchange as Exchange | undefined)?.stop()
+      await (this.remarks as Remarks | undefined)?.stop()
       await this.#leaving
       // The API reports its last calls one turn of the event loop after it has answered them.
       await nextTurn()
@@ -244,6 +239,7 @@ export class RunningJournal {
       for (const { store, isLive } of await this.#listOwn()) if (!isLive) await store.prune(keptFrom)
       await this.past.archive.drop(({ times }) => times[1] < keptFrom)
     }
+    if (keptFrom > 0 || this.#trimmedAt > 0) await this.past.pruneRemarks(signal)
     const maxBytes = this.#config.max_bytes ?? ((await this.#meta.has(BOUNDED)) ? DEFAULT_MAX_BYTES : 0)
     const measure = () => directorySize(this.#node.paths.memory)
     if (maxBytes === 0 || (await measure()) <= maxBytes) return void (this.#isTooLarge = false)
@@ -268,10 +264,12 @@ export class RunningJournal {
   async snapshot(remark: Remark): Promise<MemoryDocument> {
     const journal = this.#journal
     const { size } = journal.store
+    const salted = { ...remark, salt: randomBytes(SALT_BYTES) }
+    const data = { note: '', hash: hashOf(salted) }
     journal.say(phaseOf(this.#node))
-    journal.say({ kind: 'event', type: SNAPSHOT, data: remark })
-    await journal.settled()
-    return snapshotFrom(journal.store, size, remark)
+    journal.say({ kind: 'event', type: SNAPSHOT, data })
+    const entry = journal.settled().then(() => snapshotFrom(journal.store, size, data.hash, remark))
+    return this.remarks.keep(salted, entry)
   }
 
   /** The times of a journal never go back, so a journal that has reached the future must give way to a new one. */
@@ -341,28 +339,14 @@ export class RunningJournal {
   }
 
   checks(): Finding[] {
-    const { waiting, store } = this.#journal
-    const slow = 'the disk is too slow: give the node one of its own'
-    const rewritten = this.listFollowed().filter(({ state }) => state === 'rewritten')
-    const names = someOf(rewritten.map(({ name }) => name))
     return [
-      waiting < MAX_WAITING
-        ? good('journal', `${store.size} entries`)
-        : bad('journal', `${waiting} entries wait for the disk`, slow),
+      checkWriting(this.#journal),
       ...(this.#isTooLarge ? [TOO_LARGE] : []),
       ...this.past.checks(),
       ...this.#outside.checks(),
       ...(this.#visits?.checks() ?? []),
       ...(this.#copies?.isFull === true ? [FULL] : []),
-      ...(rewritten.length === 0
-        ? []
-        : [
-            bad(
-              'witness',
-              `a journal of ${names} was rewritten: its node signed two conflicting heads`,
-              'ask its operator: the node was restored from an older copy, or its journal was changed; kairos witness ls --json shows both heads',
-            ),
-          ]),
+      ...checkRewritten(this.listFollowed()),
     ]
   }
 
@@ -424,11 +408,17 @@ export class RunningJournal {
       keptFrom: this.#keptFrom,
       nameOf: (peerId) => this.#nameOf(peerId),
       say: (said) => this.#journal.say(said),
-      onChecked: copies === 'cell' ? (peer, origin) => this.exchange.gather(peer, origin, this.#trimmedAt) : undefined,
+      onChecked: copies === 'cell' ? (peer, origin) => this.#gather(peer, origin) : undefined,
       judge,
       log: log.forComponent('kairos:witness'),
     })
     await this.#copies.start()
+  }
+
+  #gather(peer: PeerId, origin: string): void {
+    this.exchange.gather(peer, origin, this.#trimmedAt)
+    const copy = this.#copies?.copyOf(`${peer}`)
+    if (copy !== undefined) this.remarks.follow(peer, { origin, store: copy.store })
   }
 
   #nameOf(peerId: string): string {
@@ -456,6 +446,7 @@ export class RunningJournal {
         return null
       }),
       ...serveStretches(() => this.exchange),
+      ...serveRemarks(this.#node, () => this.remarks),
     ]
   }
 

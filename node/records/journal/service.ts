@@ -12,6 +12,7 @@ import { withClocks } from './epoch-clocks.ts'
 import { epochOf } from './fixed-by.ts'
 import { HeldJournals } from './held.ts'
 import { SNAPSHOT_BLOCK } from './memory.ts'
+import type { Questions } from './past/questions.ts'
 import { Observer } from './observing/observer.ts'
 import { orderOf } from './order.ts'
 import { listEntries, prove } from './reader.ts'
@@ -23,7 +24,9 @@ import { tailEntries } from './tail.ts'
 import { readResource } from './tiles.ts'
 import { MAX_LISTED_WITNESSES } from './visits.ts'
 import { FOUNDER_RAFT_ID, generationOf, memberOf } from '../../../consensus/cell-state/index.ts'
-import { messageOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
+import { streamCell } from '../../mesh/calls/index.ts'
+import { writerIn } from './remarks/format.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import type { Journals } from './feature.ts'
 import { pinnedMemory } from './past/past.ts'
@@ -66,6 +69,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
   return {
     provides: {
       ...provide(node, running),
+      findSnapshot: async (...asked) => (await ask()).findSnapshot(...asked),
       findSnapshots: async (...asked) => Readable.from((await ask()).snapshots(...asked)).toArray(),
     },
     start: () => running.start((headAtStop) => observer.open(headAtStop)),
@@ -92,7 +96,7 @@ export function create(node: NodeContext, config: JournalConfig): RunningFeature
       ),
       ...ownHandlers(route, observer),
       serve(route.showMemory, async ({ params: { time, peer }, signal }) => (await ask()).recall(peer, time, signal)),
-      serve(route.listSnapshots, async ({ params, signal }) => (await ask()).snapshots(params, signal)),
+      serveSnapshots(node, route, ask),
       serve(route.journalHistory, async ({ params: { to = node.clock.now(), peer, ...range }, signal }) =>
         (await ask()).history(peer, { ...range, to }, signal),
       ),
@@ -133,8 +137,14 @@ function ownHandlers(route: typeof routes, observer: Observer): Handler[] {
   ]
 }
 
-function provide(node: NodeContext, running: RunningJournal): Omit<Journals, 'findSnapshots'> {
+function provide(node: NodeContext, running: RunningJournal): Omit<Journals, 'findSnapshot' | 'findSnapshots'> {
   return {
+    listRemarks: () => running.remarks.store.all(),
+    keepRemarks: (remarks) => running.remarks.store.put(remarks),
+    async erase(key) {
+      await running.remarks.erase([key])
+      await running.remarks.tell(writerIn(key)).catch(() => undefined)
+    },
     listFollowed: () => running.listFollowed(),
     listParts: () => running.past.listParts(),
     adopt: (parts) => running.past.adopt(parts),
@@ -207,4 +217,16 @@ async function carryFreshReport({ chain, coherence }: NodeContext, signal: Abort
   await pause(CARRY_TIMEOUT_MS, anySignal([signal, carried.signal]))
   unsubscribe()
   return true
+}
+
+function serveSnapshots(node: NodeContext, route: typeof routes, ask: () => Promise<Questions>): Handler {
+  return serve(route.listSnapshots, async ({ params: { since, until, ...given }, caller, signal }) => {
+    const { timeOf } = await import('../../base/cli/time-argument.ts')
+    const params = { ...given, ...(since && { from: timeOf(since) }), ...(until && { to: timeOf(until) }) }
+    if (params.all && params.peer !== undefined) throw new CodedError('E_PARAMETER', 'give either peer or all')
+    // Only a full node has the journals of its whole cell.
+    if (params.all && node.cellState === undefined)
+      return streamCell(node, route.listSnapshots, params, { caller, signal })
+    return (await ask()).snapshots(params, signal)
+  })
 }

@@ -5,7 +5,7 @@ import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
 import { writeNew } from '../../base/cli/output.ts'
-import { durationArgument, examples, type Register } from '../../base/cli/program.ts'
+import { durationArgument, examples, longFlag, type Register } from '../../base/cli/program.ts'
 import { routeVerb, routeFlags } from '../../base/cli/route-verb.ts'
 import { counted, printable, someOf } from '../../base/cli/text.ts'
 import { timeArgument } from '../../base/cli/time-argument.ts'
@@ -13,10 +13,13 @@ import { spelled } from '../../base/cli/typed-words.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { syncDirectory } from '../../base/storage/files.ts'
 import { showMemory, takeSnapshot } from '../journal/index.ts'
+import { registerForget, registerList } from './cli-memories.ts'
 import { keepMemory, listMemory, readMemory, recoverMemory, sealMemory } from './routes.ts'
 import { formatContent, formatKept, formatState } from './text.ts'
 
 const KEY_FILE = ['--key-file <file>', 'the file that holds the recovery key, or - for standard input'] as const
+
+const ALL_VALUES = 'also show the epoch, the place in the journal, and the T_sync of each node'
 
 const parseMoment = (text: string): number | string =>
   /^(?:\/ipfs\/|ipfs:\/\/)?([a-z][a-z\d]{20,})$/i.exec(text)?.[1] ?? timeArgument(text)
@@ -39,8 +42,9 @@ export const register: Register = (program, io) => {
         })
       if (typeof moment === 'string') return read(io, moment, {})
       const document = await createClient(io).ask(showMemory, { time: moment, peer })
-      await io.document(document, () => formatState(document))
+      await io.document(document, () => formatState(document, io.isLong === true))
     })
+  longFlag(command, io, ALL_VALUES)
   examples(command, 'kairos memory', 'kairos memory 2h', 'kairos memory 2026-03-01T12:00Z --json')
   const snapshot = command
     .command('snapshot')
@@ -49,8 +53,9 @@ export const register: Register = (program, io) => {
     .option('--share-note', 'also put the note into the snapshot’s block, which any member can fetch')
     .action(async (flags: { note?: string; shareNote?: true }) => {
       const document = await createClient(io).ask(takeSnapshot, flags)
-      await io.document(document, () => formatState(document))
+      await io.document(document, () => formatState(document, io.isLong === true))
     })
+  longFlag(snapshot, io, ALL_VALUES)
   examples(snapshot, 'kairos memory snapshot --note "before the new meter"')
   const show = command
     .command('show')
@@ -59,13 +64,10 @@ export const register: Register = (program, io) => {
     .option('--at <time>', 'show the phases of this time instead of the last', timeArgument)
     .option(...KEY_FILE)
     .action((cid: string, flags: ReadFlags) => read(io, cid, flags))
+  longFlag(show, io, ALL_VALUES)
   examples(show, 'kairos memory show bafyreibenogkf6sxavvyw4eeoiwrj5tvgkzkfepgv2wtvphlhozlqbvz7e --at 30d')
-  routeVerb(command, io, listMemory, {
-    name: 'ls',
-    description: 'list the pinned memory of the cell',
-    examples: ['kairos memory ls'],
-    text: formatKept,
-  })
+  registerList(command, io)
+  registerForget(command, io)
   routeVerb(command, io, sealMemory, {
     description: 'pin the newest entries of the journals now',
     examples: ['kairos memory seal'],
@@ -82,7 +84,7 @@ interface ReadFlags {
 
 async function read(io: Io, cid: string, { at, keyFile }: ReadFlags): Promise<void> {
   const document = await createClient(io).ask(readMemory, { cid, at, key: keyFile && (await loadKey(io, keyFile)) })
-  await io.document(document, () => formatContent(document))
+  await io.document(document, () => formatContent(document, io.isLong === true))
 }
 
 function registerKeep(memory: Command, io: Io): void {

@@ -15,6 +15,7 @@ export const memory = defineFeature({
     E_MEMORY_OFF: refused('The cell does not seal its journals; `kairos memory keep` turns that on.'),
   },
   peerRoutes: () => import('./peer-routes.ts'),
+  limits: { actions: { 'memory.forget': {} } },
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/memory$', '/api/v1/memory/'], maps: ['memory'] },
 })

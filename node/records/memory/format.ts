@@ -61,11 +61,22 @@ const root = z.object({
   stretches: z.array(listed).min(1).max(STRETCHES_OF_ROOT),
   keys: bytes(1, BLOCK_BYTES),
 })
+const remarks = z.object({
+  v,
+  kind: z.literal('remarks'),
+  locators: z.array(z.string().max(64)).max(64),
+  texts: bytes(1, BLOCK_BYTES),
+})
+export type RemarksBlock = z.output<typeof remarks>
 export type SnapshotBlock = z.output<typeof snapshot>
 export type StretchBlock = z.output<typeof stretch>
 export type RootBlock = z.output<typeof root>
 
-export const blockCodec = defineCodec('memory', BLOCK_BYTES, z.discriminatedUnion('kind', [snapshot, stretch, root]))
+export const blockCodec = defineCodec(
+  'memory',
+  BLOCK_BYTES,
+  z.discriminatedUnion('kind', [snapshot, stretch, root, remarks]),
+)
 export const phasesCodec = defineCodec('phases', BLOCK_BYTES, z.array(phase).max(STRETCH_ENTRIES))
 const restCodec = defineCodec(
   'private entries',

@@ -33,6 +33,10 @@ export async function readContent(
     // The height in a snapshot of another mesh names none of this node's epochs.
     return parseOrigin(block.origin)?.meshId === node.membership.meshId ? withClocks(node, content) : content
   }
+  if (block.kind === 'remarks')
+    throw new CodedError('E_MEMORY_FORMAT', `${cid} holds the sealed notes and records of memories`, {
+      hint: '`kairos memory ls --all` lists the memories',
+    })
   const keys = [...(key === undefined ? [] : parseIdentities(key)), ...(await listCellKeys(node))]
   const listed = block.kind === 'root' ? block.stretches : [{ ...block, stretch: link }]
   const wanted = new Set(listed.map(({ stretch }) => `${stretch}`))

@@ -14,7 +14,7 @@ import { claimsOn } from '../../files/pins/index.ts'
 import { sharedContent } from '../../files/shared-content/index.ts'
 import { callNode } from '../../mesh/calls/index.ts'
 import { fullNodesOf, knownCells } from '../../mesh/membership/index.ts'
-import { findWriter, journal } from '../journal/index.ts'
+import { findWriter, journal, type KeptRemark } from '../journal/index.ts'
 import { blockCodec, locate, openRoot, proveLocator, type Get, type Listed, type SnapshotBlock } from './format.ts'
 import { findMemory, MAX_KEYS, MAX_OFFERS } from './peer-routes.ts'
 import { findFloor, listDistinct } from './plan.ts'
@@ -32,6 +32,7 @@ import {
   withBlocks,
 } from './roots.ts'
 import type { recoverMemory } from './routes.ts'
+import { openRemarks, sealRemarks } from './sealed-remarks.ts'
 
 /** Any full node can offer roots that nobody has, and each costs a search. */
 const MAX_MISSES = 4
@@ -57,6 +58,7 @@ function createHostedSearch({
     if (bytes === undefined) return undefined
     const block = orUndefined(() => blockCodec.decode(bytes))
     if (block?.kind === 'snapshot') return { isSnapshot: true }
+    if (block?.kind === 'remarks') return { locators: block.locators }
     return block?.kind === 'root' ? { locators: [block.locator, ...(block.further ?? [])] } : {}
   }
   return async (isSought) => {
@@ -114,15 +116,13 @@ export async function recover(
 ): Promise<DocumentOf<typeof recoverMemory>> {
   const reason = await findObstacle(node)
   const [given, own] = [parseIdentities(key), await listRoots(node, signal)]
-  const { offers, silent } = await askHosts(
-    node,
-    given.map(({ recipient }) => locate(recipient)),
-    signal,
-  )
+  const locators = given.map(({ recipient }) => locate(recipient))
+  const { offers, silent } = await askHosts(node, locators, signal)
   for (const { pin, block } of own) if (block !== undefined) offers.set(pin.cid, pin.allocations)
   const had = new Set(listDistinct(own.filter(isOpen)).map(({ stretch }) => `${stretch}`))
   const [found, lost] = [new Map<string, Listed>(), new Map<string, string>()]
   const [misses, offered, locked] = [new Map<string, number>(), [] as SnapshotBlock[], [] as Listed[]]
+  const remarks: KeptRemark[] = []
   for (const [cid, holders] of offers)
     await withBlocks(node, async (_, lease) => {
       const fetch = createGet(node, holders, signal)
@@ -133,6 +133,7 @@ export async function recover(
       const block = await readBlock(CID.parse(cid), get).catch(note(cid))
       if (block === undefined) misses.set(holders.join(), missed + 1)
       if (block?.kind === 'snapshot' && isSigned(block)) offered.push(block)
+      if (block?.kind === 'remarks') remarks.push(...(openRemarks(block, given) ?? []))
       const keys = block?.kind === 'root' && openRoot(block, given)
       if (!keys && block?.kind === 'root') locked.push(...block.stretches)
       if (!keys) return
@@ -148,10 +149,9 @@ export async function recover(
       if (reason !== null) await node.use(journal).adopt(stretches.map((listed) => openListed(listed, keys, get)))
       else if (stretches.length > 0) await pinRoot(node, { stretches, keys, level: block.level + 1 }, signal)
     })
-  if (found.size + lost.size === 0)
-    throw new CodedError('E_MEMORY_KEY', 'no cell that answered keeps memory for this key', {
-      hint: `check the key, and try the first one if you have several${silent.length === 0 ? '' : `; these cells are away or run an older release: ${silent.join(', ')}`}`,
-    })
+  if (found.size + lost.size === 0) throw nothingFound(silent)
+  await node.use(journal).keepRemarks(remarks)
+  if (reason === null) await sealRemarks(node, { addsNew: false, more: remarks }, signal)
   const all = [...found.values()]
   const { snapshots, refusals } = await pinSnapshots(node, reason === null ? offered : [], all, signal)
   const problems = [...describeLacking(locked, [found, had, lost]), ...lost.values(), ...refusals].slice(0, 100)
@@ -218,4 +218,10 @@ async function predictFloor(node: NodeContext, isPinned: boolean, signal: AbortS
   if (settings === undefined) return isPinned ? 0 : cutoff
   const roots = (await listRoots(node, signal)).filter(isOpen)
   return Math.max(settings.floor, cutoff, findFloor(roots, [cutoff, node.clock.now()], settings.spaceBytes))
+}
+
+function nothingFound(silent: readonly string[]): CodedError {
+  return new CodedError('E_MEMORY_KEY', 'no cell that answered keeps memory for this key', {
+    hint: `check the key, and try the first one if you have several${silent.length === 0 ? '' : `; these cells are away or run an older release: ${silent.join(', ')}`}`,
+  })
 }

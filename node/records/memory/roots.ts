@@ -2,7 +2,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { MEMORY_PIN_NAME } from '../../../consensus/cell-state/index.ts'
-import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Lease } from '../../files/content/index.ts'
 import { identityOf, type Identity } from '../../files/folders/index.ts'
@@ -14,6 +14,8 @@ import { blockCodec, encodeRoot, locate, openRoot, openStretch } from './format.
 import type { Get, Listed, Put, RootBlock } from './format.ts'
 
 const ROOT_MS = 5000
+/** Tells the pins of sealed texts from the roots of their month, without a read of their blocks. */
+export const REMARKS_PART = { part: 'remarks' }
 
 /** A pinned root. Its block is absent if no holder gave it, and its keys are absent unless this cell has made it. */
 export interface PinnedRoot {
@@ -73,7 +75,7 @@ export async function listRoots(node: NodeContext, signal: AbortSignal): Promise
   for await (const pin of listPins(node, '', signal)) {
     // The names of snapshots sort after those of months.
     if (pin.name.endsWith('snapshot')) break
-    pins.push(pin)
+    if (pin.metadata['part'] !== REMARKS_PART.part) pins.push(pin)
   }
   const read = async (pin: PinDocument): Promise<PinnedRoot> => {
     const holders = [pin.owner, ...pin.allocations].filter(
@@ -154,4 +156,9 @@ export async function pinRoot(
   await withBlocks(node, async (put) =>
     pinMemory(node, await put(dagCbor.code, bytes), formatMonth(stretches[0]!.times[1]), signal),
   )
+}
+
+/** Another node may be tidying too. */
+export function ignoreUnpinned(error: unknown): undefined {
+  if (codeOf(error) !== 'E_PIN_UNKNOWN') throw error
 }

@@ -11,6 +11,9 @@ const state = memoryDocument.omit({
   index: true,
   note: true,
   record: true,
+  isTextMissing: true,
+  node: true,
+  cursor: true,
   origin: true,
   cid: true,
   isPinned: true,
@@ -171,6 +174,32 @@ export const recoverMemory = defineRoute({
       problems: z.array(z.string()).describe('What was not recovered, and why'),
       reason: z.string().nullable().describe('Why it is only on this node; null if it is pinned'),
       silent: z.array(z.string()).describe('The cells that did not answer'),
+    }),
+  },
+})
+
+export const forgetMemory = defineRoute({
+  method: 'POST',
+  path: '/api/v1/memory/forget',
+  policy: 'admin',
+  action: 'memory.forget',
+  peers: { from: 'cell', isRepeatable: true },
+  subject: ['cid', 'dryRun'],
+  summary: 'Erases the note and the record of a memory from every node of the cell, and unpins its snapshot.',
+  params: z.strictObject({
+    cid: z.string().max(256).describe('The CID of a snapshot'),
+    dryRun: z.boolean().default(false).describe('Only say what would happen'),
+  }),
+  answers: {
+    document: z.object({
+      cid: z.string(),
+      time: isoTime,
+      kept: z
+        .array(z.enum(['journal', 'block']))
+        .describe(
+          'Where its text cannot be erased, besides backups: in a journal of an earlier release, or in its block',
+        ),
+      waiting: z.array(z.string()).describe('The nodes that are away, and erase it when they return'),
     }),
   },
 })

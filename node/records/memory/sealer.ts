@@ -11,6 +11,7 @@ import { memorySet, memorySetKeys, type Settings } from './commands.ts'
 import { writeStretch, type Listed } from './format.ts'
 import { divide, findFloor, listDistinct, planKeys, planRoots, type KeyChange } from './plan.ts'
 import {
+  ignoreUnpinned,
   isOpen,
   listParts,
   listPins,
@@ -24,6 +25,7 @@ import {
   type OpenRoot,
 } from './roots.ts'
 import { SITE_ROUND_BYTES } from './routes.ts'
+import { listSealedRemarks, sealRemarks } from './sealed-remarks.ts'
 
 const DAY_MS = 86_400_000
 const QUOTA_SHARE = 0.1
@@ -92,6 +94,11 @@ export class Sealer {
     })
   }
 
+  /** Runs work that changes the sealed blocks while no sealing does. The next round brings the hosts up to date. */
+  exclusively<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+    return this.#turn.run('', signal, () => work().finally(() => (this.#isTidy = false)))
+  }
+
   #findCutoff(keepMs: number): number {
     return keepMs === 0 ? 0 : this.#node.clock.cutoff(keepMs)
   }
@@ -148,6 +155,7 @@ export class Sealer {
         }
         if (stretches.length > 0) await pinRoot(node, { stretches, keys: [key], level: 0 }, signal)
       })
+    await sealRemarks(node, { addsNew: isOn }, signal).catch((error: unknown) => failures.push(error))
     await node.store('memory').put('sealed', Buffer.from(String(now)))
     this.sealedAt = now
     this.waiting = [...waiting]
@@ -210,7 +218,11 @@ export class Sealer {
     const [node, { hosts }] = [this.#node, readSettings(this.#node)!]
     const snapshots = await Array.fromAsync(listPins(node, 'snapshot', signal))
     const first = snapshots.filter(isMemoryPin).sort((a, b) => Date.parse(a.created) - Date.parse(b.created))
-    const roots = (await this.#listSound(signal)).map(({ pin }) => pin)
+    const sealed = [
+      ...(await this.#listSound(signal)),
+      ...(await Array.fromAsync(listSealedRemarks(node, signal), ({ pin }) => ({ pin }))),
+    ]
+    const roots = sealed.map(({ pin }) => pin)
     const failures: unknown[] = []
     for (const pin of [...roots, ...first.slice(0, MAX_HOSTED_SNAPSHOTS)]) {
       const had = copiesOf(node.cellState!.tree, pin.cid).map(({ host }) => host)
@@ -243,9 +255,4 @@ async function isSnapshot({ content }: NodeContext, cid: string): Promise<boolea
 
 async function beginAt(part: Part, time: number): Promise<Part> {
   return part.times[0] >= time ? part : { ...part, from: await (await part.load()).indexAt(time) }
-}
-
-/** Another node may be tidying too. */
-function ignoreUnpinned(error: unknown): undefined {
-  if (codeOf(error) !== 'E_PIN_UNKNOWN') throw error
 }

@@ -12,12 +12,14 @@ import { hosting } from '../../files/hosting/index.ts'
 import { copiesOf } from '../../files/pins/index.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
 import { journal, type PinnedMemory } from '../journal/index.ts'
+import { forget } from './forget.ts'
 import type { Listed } from './format.ts'
 import { listDistinct } from './plan.ts'
 import { readContent } from './read.ts'
 import { recover, serveRecovery } from './recover.ts'
 import { isOpen, listParts, listPins, listRoots, readFurtherKeys, readSettings } from './roots.ts'
 import * as route from './routes.ts'
+import { listSealedRemarks } from './sealed-remarks.ts'
 import { Sealer } from './sealer.ts'
 import { pinSnapshot } from './snapshot.ts'
 
@@ -39,20 +41,15 @@ export function create(node: NodeContext): RunningFeature<PinnedMemory> {
     return { ...(await survey(signal)), ...(waiting.length > 0 && { waiting }) }
   }
   const tick = (signal: AbortSignal) => readSettings(node) && sealer.tick(signal).finally(() => survey(signal))
-  const sealed = node.metrics.gauge(
-    'kairos_memory_sealed_timestamp_seconds',
-    'When this node last sealed its journals; 0 if never',
-  )
-  const pinned = node.metrics.gauge('kairos_memory_pinned_bytes', 'Bytes of the pinned stretches of the cell')
-  node.metrics.beforeScrape(() => {
-    sealed.set(sealer.sealedAt / 1000)
-    pinned.set(last?.bytes ?? 0)
-  })
+  addMetrics(node, sealer, () => last)
   return {
     start: () => sealer.start(),
     stop: async () => stopping.abort(),
     provides: {
       listParts: async (signal) => listParts(node, (await listRoots(node, signal)).filter(isOpen), signal),
+      async *listRemarks(signal) {
+        for await (const { remarks } of listSealedRemarks(node, signal)) yield remarks
+      },
       trySeal: (signal) =>
         sealer
           .run({ seals: true, tidies: false }, anySignal([signal, AbortSignal.timeout(SEAL_FIRST_MS)]))
@@ -78,6 +75,12 @@ export function create(node: NodeContext): RunningFeature<PinnedMemory> {
         throw new CodedError('E_MEMORY_OFF', 'this cell does not seal its journals', {
           hint: 'run `kairos memory keep`',
         })
+      }),
+      serve(route.forgetMemory, async ({ params: { cid, dryRun }, signal }) => {
+        const document = await sealer.exclusively(signal, () => forget(requireFull(node), cid, dryRun, signal))
+        // The hosts get the blocks that have replaced those with the text.
+        if (!dryRun) void Promise.resolve(tick(stopping.signal)).catch(() => undefined)
+        return document
       }),
       serve(route.recoverMemory, ({ params, signal }) =>
         recover(node, params.key, signal).finally(() => (last = undefined)),
@@ -200,4 +203,16 @@ function check({ isOn, from, to, bytes, roots }: route.KeptMemory, problem: stri
   if (closed === 0) return good(name, span)
   const remedy = suggest`${command('memory ls')} names them; ${command('memory recover', ['--key-file', 'FILE'], { if: 'chosen' })} opens locked ones, and ${command('pin rm', ['CID'], { if: 'chosen' })} gives one up`
   return warning(name, `${span}; this node cannot open ${counted(closed, 'root')}`, remedy)
+}
+
+function addMetrics(node: NodeContext, sealer: Sealer, last: () => route.KeptMemory | undefined): void {
+  const sealed = node.metrics.gauge(
+    'kairos_memory_sealed_timestamp_seconds',
+    'When this node last sealed its journals; 0 if never',
+  )
+  const pinned = node.metrics.gauge('kairos_memory_pinned_bytes', 'Bytes of the pinned stretches of the cell')
+  node.metrics.beforeScrape(() => {
+    sealed.set(sealer.sealedAt / 1000)
+    pinned.set(last()?.bytes ?? 0)
+  })
 }

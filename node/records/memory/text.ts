@@ -13,6 +13,8 @@ const VERIFIED = {
   nothing: 'no, some of it has no signature',
 }
 
+const MISSING = '(no node that can be reached has its text)'
+
 const formatLines = (lines: Line[]): string =>
   list(lines.flatMap(([label, text]): [string, string][] => (text ? [[label, text]] : [])))
 
@@ -31,13 +33,14 @@ function formatNodes({ nodes = [] }: MemoryDocument | MemoryContent): string {
   return rows.length < 2 ? '' : `\n${table(['NODE', 'T_SYNC', 'AGE'], rows)}`
 }
 
-function listState(state: MemoryDocument | MemoryContent): Line[] {
+const DETAILS = ['clocks', 'sensors', 'epoch', 'entry', 'journal']
+
+function listState(state: MemoryDocument | MemoryContent, isLong: boolean): Line[] {
   const { time, tSync, tGlobal, mesh, height, reporting, index, note, origin, clocks } = state
   const hasPeers = clocks !== undefined || (reporting ?? 0) > 0
   const isOfClocks = tGlobal?.source === 'clocks'
   const sensors = mesh && !mesh.isUnknown && { value: Math.sqrt(mesh.magnitudeSquared), isLocked: mesh.collapsed }
-  return [
-    ['time', time],
+  const lines: Line[] = [
     ['T_sync', tSync ? formatTSync(tSync) : undefined],
     [
       'T_global',
@@ -47,6 +50,7 @@ function listState(state: MemoryDocument | MemoryContent): Line[] {
           : formatTGlobal(tGlobal)
         : tGlobal === null && 'not signed',
     ],
+    ['time', time],
     ['clocks', tGlobal?.source === 'sensors' && clocks && formatClocks(clocks)],
     ['sensors', tGlobal?.source !== 'sensors' && !!sensors && formatTGlobal({ source: 'sensors', ...sensors })],
     [
@@ -57,29 +61,33 @@ function listState(state: MemoryDocument | MemoryContent): Line[] {
     ],
     ['entry', index !== undefined && `${index} of the journal`],
     ['journal', origin],
-    ['note', note],
+    ['note', 'isTextMissing' in state ? MISSING : note],
     ['record', 'record' in state && printable(JSON.stringify(state.record))],
   ]
+  return isLong ? lines : lines.filter(([label]) => !DETAILS.includes(label))
 }
 
-export function formatState(state: MemoryDocument): string {
+export function formatState(state: MemoryDocument, isLong: boolean): string {
   const { cid, isPinned, reason } = state
   return (
-    formatLines([...listState(state), ['cid', cid], ['pin', isPinned ? 'pinned' : reason && `not pinned: ${reason}`]]) +
-    formatNodes(state)
+    formatLines([
+      ...listState(state, isLong),
+      ['cid', cid],
+      ['pin', isPinned ? 'pinned' : reason && `not pinned: ${reason}`],
+    ]) + (isLong ? formatNodes(state) : '')
   )
 }
 
-export function formatContent(content: MemoryContent): string {
+export function formatContent(content: MemoryContent, isLong: boolean): string {
   const signers = Object.entries(content.signers).map(
     ([peerId, name]) => name ?? `${peerId} (no member that this node knows)`,
   )
   const hasStranger = content.kind === 'snapshot' && Object.values(content.signers).includes(null)
   const head = formatLines([
-    ['kind', content.kind],
-    ...listState(content),
+    ...listState(content, isLong),
     ['signer', signers.join(', ')],
     ['verified', VERIFIED[hasStranger ? 'stranger' : content.verified]],
+    ['kind', content.kind],
   ])
   const rows = content.stretches.map(({ cid, origin, name, from, to, phases, state, verified }) =>
     [cid, name, origin.split('/')[2] ?? '', from, to, String(phases), formatTSync(state?.tSync), verified].map((text) =>
@@ -87,8 +95,21 @@ export function formatContent(content: MemoryContent): string {
     ),
   )
   return rows.length === 0
-    ? head + formatNodes(content)
+    ? head + (isLong ? formatNodes(content) : '')
     : `${head.trimEnd()}\n\n${table(['STRETCH', 'NAME', 'PEER', 'FROM', 'TO', 'PHASES', 'T_SYNC', 'VERIFIED'], rows)}`
+}
+
+export function formatMemories(memories: readonly MemoryDocument[], isLong: boolean): string {
+  const rows = memories.map(({ tSync, tGlobal, time, node = '-', cid = '-', note = '', record, isTextMissing }) => [
+    ...[tSync, tGlobal].map((one) => one?.value.toFixed(2) ?? '-'),
+    time,
+    node,
+    cid,
+    isTextMissing ? MISSING : note,
+    ...(isLong ? [record ? JSON.stringify(record) : ''] : []),
+  ])
+  const header = ['T_SYNC', 'T_GLOBAL', 'TIME', 'NODE', 'CID', 'NOTE', ...(isLong ? ['RECORD'] : [])]
+  return rows.length === 0 ? 'No memory matches.' : table(header, rows)
 }
 
 function formatSealing({ isOn, beginsAfter, spaceBytes }: KeptMemory): string {
@@ -137,5 +158,5 @@ function formatSnapshots({ snapshots, moreSnapshots = 0 }: KeptMemory): string {
   if (snapshots === undefined) return '`kairos memory ls` lists them'
   const count = snapshots.length + moreSnapshots
   if (count === 0) return 'none; `kairos memory snapshot` takes one'
-  return moreSnapshots === 0 ? String(count) : `${count}; \`kairos pin ls --metadata kind=memory\` lists all`
+  return moreSnapshots === 0 ? String(count) : `${count}; \`kairos memory ls --all\` lists all`
 }

@@ -99,6 +99,7 @@ export const ROUTES: Record<string, Question<object>> = {
   'journal/entries': () => [{ from: 0, count: 256 }],
   'journal/head': () => [{}, { from: 0 }, { from: 1, root: zeros(32) }],
   'journal/known': () => [{ checkpoint: '' }],
+  'journal/remarks': ({ peerId }) => [{ keys: [`${peerId}/0000000000000000-0`] }],
   'journal/stretch': ({ stretches }) => stretches.map((label) => ({ label })),
   'journal/stretches': ({ peerId }) => [{ about: null }, { about: { peerId, times: ALL_TIME } }],
   'kv/prove': ({ stateRoot }) =>

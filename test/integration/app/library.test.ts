@@ -161,6 +161,28 @@ describe('the library of a node', () => {
     expect(await south.readMemory(second.cid!)).to.deep.include({ note: 'second', record: second.record })
     expect(await catchCode(() => north.remember({ record: { text: 'x'.repeat(2048) } }))).to.equal('E_PARAMETER')
     expect(await catchCode(() => north.memories({ from: 'soon' }))).to.equal('E_INVALID_INPUT')
+    const ofSouth = await south.remember({ record: { valve: { state: 'Geöffnet' } } })
+    const cids = async (options) => (await north.memories({ all: true, ...options })).map(({ cid }) => cid)
+    expect(await cids({ text: 'geoffnet', from: '1h' })).to.deep.equal([ofSouth.cid])
+    expect(await cids({ text: 'valve' })).to.deep.equal([])
+    await north.forget(ofSouth.cid!)
+    expect(await cids({ newestFirst: true, limit: 1 })).to.deep.equal([second.cid])
+  })
+
+  it('refuses an option that a method does not know', async () => {
+    const mistyped = { limt: 1 } as never
+    const calls = [
+      () => north.memories(mistyped),
+      () => north.remember(mistyped),
+      () => north.glyphs(mistyped),
+      () => north.names(mistyped),
+      () => north.add('text', mistyped),
+      () => north.query('status', mistyped),
+      () => north.invite(mistyped),
+      () => north.tSync(mistyped),
+      async () => north.events(mistyped),
+    ]
+    for (const call of calls) expect(await catchCode(call), `${call}`).to.equal('E_PARAMETER')
   })
 
   it('keeps the note and the record of a memory from other cells', async () => {

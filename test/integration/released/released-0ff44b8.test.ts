@@ -87,6 +87,6 @@ for (const source of ['store', 'backup'])
     it('seals the journal that it wrote before there was a memory', async () => {
       const [first] = (await did('journal', 'ls', '--from', '2026-01-01', '--json')).split('\n')
       expect((await stage.json(node, ['memory', 'keep'])).roots).to.not.be.empty
-      expect(await did('memory', JSON.parse(first).time)).to.match(/^entry: +\d+ of the journal/m)
+      expect(await did('memory', JSON.parse(first).time, '-l')).to.match(/^entry: +\d+ of the journal/m)
     })
   })

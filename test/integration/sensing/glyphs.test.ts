@@ -112,7 +112,7 @@ describe('glyphs on a node', () => {
     const pins = (await pinned()).filter(({ name }) => name === 'Tide')
     expect(pins.map((pin) => pin.cid)).to.deep.equal([cid])
     expect(pins[0]!.priority).to.equal(7)
-    expect(pins[0]!.metadata).to.include({ team: 'sea', version: '2', breath: '5.5-5.5' })
+    expect(pins[0]!.metadata).to.include({ team: 'sea', 'private-version': '2', breath: '5.5-5.5' })
   })
 
   it('of a folder are added but for those that have a fault, which is named with its line', async function () {

@@ -22,6 +22,7 @@ export const CASES: Cases = {
   'glyph ls': { args: async (s) => (await added(s), []), says: /box/i, has: 'cid' },
   'glyph show': { args: added, says: /box/i, has: 'glyph' },
   'glyph update': { args: async (s) => [...(await added(s, 'ebb')), file('tide')], says: /baf/, has: 'cid' },
+  'glyph share': { args: async (s) => [...(await added(s)), 'mesh'], says: /shared with the mesh/, has: 'cid' },
   'glyph speak': { args: withVoice, says: /^saved \d+ s of speech/, has: 'seconds' },
   'glyph suggest': {
     args: async (s) => (await added(s), ['to concentrate']),

@@ -30,8 +30,9 @@ export const CASES: Cases = {
   'memory snapshot': { args: ['--note', 'new meter'], says: /note: +new meter\ncid: +bafy/, has: 'cid' },
   'memory show': { args: async (s) => [await takeSnapshot(s)], says: /verified: +yes/, has: 'verified' },
   'memory ls': { says: /sealing:/, has: 'roots' },
+  'memory rm': { args: async (s) => [await takeSnapshot(s), '--yes'], says: /is forgotten/, has: 'waiting' },
   'memory keep': { args: (s) => keepMemory(s), says: /sealing: +daily/, has: 'roots' },
   'memory seal': { args: (s) => keepMemory(s).then(() => []), says: /bafy.* open/, has: 'roots' },
   'memory recover': { args: (s) => keepMemory(s), says: /Verified and pinned/, has: 'stretches' },
-  memory: { says: /epoch/, has: 'height' },
+  memory: { says: /T_global/, has: 'height' },
 }

@@ -44,7 +44,7 @@ export function createPins(node: NodeContext, audience: Audience, elsewhere: Pin
       signal.throwIfAborted()
       const removing = api.call(removePin, { path: cid.toString() }, { caller: OWNER, signal })
       const { document: pin } = await removing.catch(nameUnknown)
-      const { mode } = findClaim(pin, ['owner', 'glyph']) ?? refuseOthers('remove', pin)
+      const { mode } = findClaim(pin, ['owner', 'glyph', 'privateglyph']) ?? refuseOthers('remove', pin)
       const get: GetBlock = async (block) => (!isLeaf(block) && (await content.stored(block))) || UNREAD
       // The pin is gone, so a damaged block must not fail the call.
       const blocks = await listBlocks(cid, mode, get, signal).catch(() => [cid])

@@ -23,7 +23,9 @@ import { glyphMeant } from '../../../records/glyphs/meant.ts'
 import { addGlyph, getGlyph, listGlyphs, type GlyphDocument, type GlyphRow } from '../../../records/glyphs/routes.ts'
 import { tidied, type GlyphDraft } from '../../../records/glyphs/schema.ts'
 import { listSnapshots, showMemory, takeSnapshot } from '../../../records/journal/routes.ts'
-import { readMemory } from '../../../records/memory/routes.ts'
+import { forgetMemory, readMemory } from '../../../records/memory/routes.ts'
+import type { DocumentOf } from '../../../base/http/route.ts'
+import { guardOptions } from './option-names.ts'
 import { addSignal, changeSignal, pushReadings, removeSignal } from '../../../sensing/signals/routes.ts'
 import type { Methods } from '../../rpc/client/methods.ts'
 import { streamOf } from '../../rpc/client/stream.ts'
@@ -360,10 +362,10 @@ export class KairosNode implements AsyncDisposable {
   }
 
   /** Signs a glyph and pins it. With `replaces`, it is the next version of that glyph. */
-  async addGlyph(draft: GlyphDraft, options: { replaces?: string } & CallOptions = {}): Promise<GlyphDocument> {
-    const client = this.#client(options)
+  async addGlyph(draft: GlyphDraft, options: types.AddGlyphOptions = {}): Promise<GlyphDocument> {
+    const [client, { replaces, share }] = [this.#client(options), options]
     const glyph = typeof draft.guidance === 'string' ? { ...draft, guidance: tidied(draft.guidance) } : draft
-    return client.ask(addGlyph, { glyph, replaces: options.replaces && (await glyphMeant(client, options.replaces)) })
+    return client.ask(addGlyph, { glyph, share, replaces: replaces && (await glyphMeant(client, replaces)) })
   }
 
   /** Reads a glyph by its name or CID, and checks its signature. */
@@ -384,11 +386,16 @@ export class KairosNode implements AsyncDisposable {
     return (await this.#client({ signal }).ask(takeSnapshot, params as object)) as types.Memory<Own>
   }
 
-  /** Finds the memories that were stored between two times, including both, oldest first. */
+  /** Finds memories by words and by time, of this node unless `peer` or `all` is given. Both times are included. */
   async memories<Own extends object = AnyRecord>(options: types.MemoriesOptions = {}): Promise<types.Memory<Own>[]> {
-    const { from = 0, to, peer } = options
-    const range = { from: toUnixMs(from), to: to === undefined ? to : toUnixMs(to), peer }
-    return (await arrayOf(this.#client(options).rows(listSnapshots, range))) as types.Memory<Own>[]
+    const { signal, from = 0, to, ...others } = options
+    const params = { ...others, from: toUnixMs(from), to: to === undefined ? to : toUnixMs(to) }
+    return (await arrayOf(this.#client({ signal }).rows(listSnapshots, params))) as types.Memory<Own>[]
+  }
+
+  /** Erases the note and the record of a memory from every node of the cell, and unpins it. */
+  forget(cid: string, options?: CallOptions): Promise<DocumentOf<typeof forgetMemory>> {
+    return this.#client(options).ask(forgetMemory, { cid })
   }
 
   /** Returns what a node knew at any past time, whether or not it stored a memory then. */
@@ -484,3 +491,5 @@ async function* chunksOf(data: types.FileData): AsyncGenerator<Uint8Array> {
 function isLocalPath(data: types.FileData | types.LocalPath): data is types.LocalPath {
   return typeof (data as types.LocalPath | null)?.path === 'string' && !(Symbol.asyncIterator in (data as object))
 }
+
+guardOptions(KairosNode.prototype)

@@ -14,7 +14,7 @@ import type { addSignal, pushReadings } from '../../../sensing/signals/routes.ts
 import type { CallOptions } from '../../rpc/client/types.ts'
 import type { EventType } from './events.ts'
 
-/** A `Date`, Unix milliseconds, or a text such as the `time` of a memory. */
+/** A `Date`, Unix milliseconds, or a text as on the command line: `2026-03-01T12:00Z`, or how long ago, such as `7d`. */
 export type Time = Date | number | string
 
 export type InviteOptions = Partial<GivenParams<typeof inviteMember>> & CallOptions
@@ -176,7 +176,22 @@ export interface PastOptions extends CallOptions {
   peer?: string | undefined
 }
 
+export interface AddGlyphOptions extends CallOptions {
+  /** The name or the CID of the glyph whose next version this is. */
+  replaces?: string | undefined
+  /** Who outside the cell may read it. A new glyph is private, and a pinned one keeps its audience. */
+  share?: 'mesh' | 'none' | undefined
+}
+
 export interface MemoriesOptions extends PastOptions {
   from?: Time | undefined
   to?: Time | undefined
+  /** The memories of all nodes of the cell. */
+  all?: boolean | undefined
+  /** Only those whose note or record has all these words, in any letter case. */
+  text?: string | undefined
+  limit?: number | undefined
+  newestFirst?: boolean | undefined
+  /** The `cursor` of the last memory of the previous page. */
+  after?: string | undefined
 }

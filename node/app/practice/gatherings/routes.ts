@@ -11,6 +11,7 @@ export const announced = z.object({
   cid: z.string().regex(/^\w{1,128}$/),
   at: isoTime.describe('Its start, in mesh time'),
   seconds,
+  isPrivate: z.boolean().exactOptional().describe('Its glyph is private, so only this cell sees it'),
 })
 export type Announced = z.output<typeof announced>
 
@@ -45,6 +46,10 @@ export const addGathering = defineRoute({
     glyph: z.string().min(1).max(4096).describe('The CID or the path of the glyph'),
     at: z.int().min(0).max(Date.UTC(9999, 0)).describe('Its start in mesh time, as Unix milliseconds'),
     seconds,
+    share: z
+      .boolean()
+      .exactOptional()
+      .describe('Share a private glyph with the mesh, so that the other operators can read it'),
   }),
 })
 

@@ -5,8 +5,9 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { serve } from '../../../base/http/serve.ts'
-import { getGlyph } from '../../../records/glyphs/index.ts'
+import { serve, type Call } from '../../../base/http/serve.ts'
+import { knownCells } from '../../../mesh/membership/index.ts'
+import { addGlyph, getGlyph, listGlyphs } from '../../../records/glyphs/index.ts'
 import * as route from './routes.ts'
 
 const ASK_MS = 3000
@@ -43,8 +44,8 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   }
   return {
     answers: {
-      async *gatherings() {
-        yield { gatherings: own.filter(isAhead) }
+      async *gatherings(_params, { isOutsider }) {
+        yield { gatherings: own.filter((one) => isAhead(one) && !(isOutsider && one.isPrivate)) }
       },
     },
     handlers: [
@@ -55,11 +56,8 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
         const all = [...own.map((one) => ({ ...one, node: self.name })), ...[...heard.values()].flat()]
         return { gatherings: all.filter(isAhead).sort((a, b) => Date.parse(a.at) - Date.parse(b.at)) }
       }),
-      serve(route.addGathering, async ({ params: { glyph, at, seconds }, caller, signal }) => {
-        const { document } = await node.api.call(getGlyph, { path: glyph }, { caller, signal })
-        const when = { at: new Date(at).toISOString(), seconds }
-        const added = { id: randomBytes(4).toString('hex'), glyph: document.glyph.name, cid: document.cid, ...when }
-        if (!isAhead(added)) throw invalid(`a gathering at ${when.at} would already be over`, 'give a later time')
+      serve(route.addGathering, async (call) => {
+        const added = await prepare(node, call)
         await change((all) => {
           if (all.length < route.MAX_GATHERINGS) return [...all, added]
           throw invalid(`this node already announces ${all.length} gatherings`, 'use `kairos practice cancel ID`')
@@ -75,4 +73,24 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
       }),
     ],
   }
+}
+
+/** Checks a new gathering, and shares its glyph if the caller asks for that. */
+async function prepare(
+  node: NodeContext,
+  { params, caller, signal }: Call<z.output<typeof route.addGathering.params>>,
+): Promise<route.Announced> {
+  const [{ at, seconds, share }, options] = [params, { caller, signal }]
+  const { cid, glyph } = (await node.api.call(getGlyph, { path: params.glyph }, options)).document
+  const added = { id: randomBytes(4).toString('hex'), glyph: glyph.name, cid, at: new Date(at).toISOString(), seconds }
+  if (at + 1000 * seconds <= node.clock.now())
+    throw invalid(`a gathering at ${added.at} would already be over`, 'give a later time')
+  const { rows } = await node.api.call(listGlyphs, { name: glyph.name, stale: true }, options)
+  if (!(await Array.fromAsync(rows)).some((row) => row.cid === cid && !row.isShared)) return added
+  if (share) return node.api.call(addGlyph, { glyph, share: 'mesh' }, options).then(() => added)
+  if (knownCells(node).every((cell) => cell === node.membership.self.cell)) return { ...added, isPrivate: true }
+  throw invalid(
+    `${glyph.name} is private, so the other operators could not take part`,
+    'give --share to share the glyph and its media with the mesh',
+  )
 }

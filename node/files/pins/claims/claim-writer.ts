@@ -16,7 +16,7 @@ import { assertInvariant } from '../../../../protocols/shared/invariant.ts'
 import { nameFollow, nameUnfollow } from '../follow-commands.ts'
 import { ClaimEdit } from './claim-edit.ts'
 import { followersOf } from './claims-on.ts'
-import { claimOf, GLYPH, isImplied, OWNER, type ClaimedPin } from './claims.ts'
+import { claimOf, glyphClaimOf, isImplied, OWNER, type ClaimedPin } from './claims.ts'
 import { claimsReduce, claimsSet } from '../commands.ts'
 import { hasOwnerMark, withOwnerMark } from '../marks/marks.ts'
 import type { PinCell } from '../ports.ts'
@@ -124,7 +124,7 @@ function specOf(cid: string, { claims, origins, allocations, ...pin }: ClaimedPi
 }
 
 function plainSpecOf(cid: string, pin: ClaimedPin, owner: string): PinSpec {
-  const isShared = claimOf(pin, GLYPH) !== undefined && claimOf(pin, OWNER) !== undefined
+  const isShared = glyphClaimOf(pin) !== undefined && claimOf(pin, OWNER) !== undefined
   return specOf(cid, isShared ? { ...pin, metadata: withOwnerMark(cid, pin.metadata) } : pin, owner)
 }
 

@@ -12,7 +12,11 @@ import type { PinRemoval } from '../schemas.ts'
 // The rules of claims (docs/features/pins.md, "Claims"), as pure functions. A cell and a standalone node share them.
 
 export const OWNER = 'owner'
+/** The mesh may read a glyph with this claim. */
 export const GLYPH = 'glyph'
+export const PRIVATE_GLYPH = 'privateglyph'
+/** A private glyph has its version under this key, because 0.9.0 serves every glyph with `version` to the mesh. */
+export const PRIVATE_VERSION = 'private-version'
 const JOB = 'job'
 const LIGHT = 'light:'
 /** The one claim of all versions with this content (`version-claims.ts`). */
@@ -20,7 +24,7 @@ export const VERSIONS = 'versions'
 /** The claim on content that is about to become a version, which then takes the claim over. */
 export const ADDING = 'adding'
 /** The metadata by which `glyph ls` finds and shows a glyph. */
-const GLYPH_KEYS = ['type', 'version', 'symbol', 'harmony', 'breath']
+const GLYPH_KEYS = ['type', 'version', PRIVATE_VERSION, 'symbol', 'harmony', 'breath']
 /** Every CID of version 1 with the codec dag-cbor begins so in base32. */
 export const DAG_CBOR = 'bafyr'
 
@@ -79,18 +83,26 @@ function canBeGlyph(cid: string): boolean {
   return cid.startsWith(DAG_CBOR)
 }
 
-function isPinOfGlyph(cid: string, metadata: Metadata | undefined, expires: number | null | undefined): boolean {
-  return canBeGlyph(cid) && metadata?.['type'] === GLYPH && 'version' in metadata && expires === undefined
+export const isOfGlyph = (by: string): boolean => by === GLYPH || by === PRIVATE_GLYPH
+
+/** A pin has at most one of the two claims of a glyph. */
+export function glyphClaimOf(pin: ClaimedPin | undefined): Claim | undefined {
+  return pin?.claims.find(({ by }) => isOfGlyph(by))
+}
+
+function claimantByMetadata(cid: string, metadata: Metadata | undefined, expires: number | null | undefined): string {
+  if (!canBeGlyph(cid) || metadata?.['type'] !== GLYPH || expires !== undefined) return OWNER
+  return 'version' in metadata ? GLYPH : PRIVATE_VERSION in metadata ? PRIVATE_GLYPH : OWNER
 }
 
 /** Tells whose claim a request is. `glyph add` is known by its metadata. */
 export function claimantFor(cid: string, { name, metadata, expires }: PinRequest): string {
-  return name !== undefined && isPinOfGlyph(cid, metadata, expires) ? GLYPH : OWNER
+  return name === undefined ? OWNER : claimantByMetadata(cid, metadata, expires)
 }
 
 /** Returns the one claim of a pin for which no claims are stored. */
 export function impliedClaim(cid: string, metadata: Metadata, terms: Terms): Claim {
-  return { ...terms, by: isPinOfGlyph(cid, metadata, terms.expires) ? GLYPH : OWNER }
+  return { ...terms, by: claimantByMetadata(cid, metadata, terms.expires) }
 }
 
 /** Tells whether the claims of a pin follow from the pin itself, so that they need not be stored. */
@@ -119,7 +131,7 @@ export function termsOf({
 
 /** Makes or changes one claim as the request says, which may shorten that claim. No other claim changes. */
 export function withClaim(before: ClaimedPin | undefined, by: string, request: PinRequest): ClaimedPin {
-  const own = claimOf(before, by)
+  const own = isOfGlyph(by) ? glyphClaimOf(before) : claimOf(before, by)
   const expires = request.expires === undefined ? own?.expires : (request.expires ?? undefined)
   const terms = termsOf({ mode: request.mode ?? own?.mode ?? 'recursive', ...askedOf(request, own), expires })
   return withTerms(described(before, request, by), by, terms)
@@ -151,7 +163,8 @@ export function withAtLeast(pin: ClaimedPin, by: string, terms: Terms): ClaimedP
 }
 
 export function withTerms(pin: ClaimedPin, by: string, terms: Terms): ClaimedPin {
-  const claims = [...pin.claims.filter((claim) => claim.by !== by), { ...terms, by }]
+  const others = pin.claims.filter((claim) => claim.by !== by && !(isOfGlyph(by) && isOfGlyph(claim.by)))
+  const claims = [...others, { ...terms, by }]
   return { ...pin, claims: claims.sort((a, b) => (a.by < b.by ? -1 : 1)) }
 }
 
@@ -162,7 +175,7 @@ export type Description = Partial<Omit<ClaimedPin, 'claims'>>
  * that a person has asked for never becomes one of the node's own pins of epochs.
  */
 export function described(before: ClaimedPin | undefined, given: Description, by: string): ClaimedPin {
-  const ofGlyph = by === GLYPH || claimOf(before, GLYPH) === undefined ? {} : picked(before!.metadata, true)
+  const ofGlyph = isOfGlyph(by) || glyphClaimOf(before) === undefined ? {} : picked(before!.metadata, true)
   const created = before?.created ?? given.created
   // A job only labels content that nobody else wants, so its label gives way to the first other claim.
   const isLabel = by !== JOB && before?.claims.every((claim) => claim.by === JOB) === true
@@ -184,8 +197,8 @@ export function inherited({ created: _created, claims: _claims, ...description }
   return { ...description, metadata: withoutNodeMark(description) }
 }
 
-function picked(metadata: Metadata, isOfGlyph: boolean): Metadata {
-  return Object.fromEntries(Object.entries(metadata).filter(([key]) => GLYPH_KEYS.includes(key) === isOfGlyph))
+function picked(metadata: Metadata, areOfGlyph: boolean): Metadata {
+  return Object.fromEntries(Object.entries(metadata).filter(([key]) => GLYPH_KEYS.includes(key) === areOfGlyph))
 }
 
 /** @returns the same pin if no claim ends, and undefined if none remains */
@@ -193,7 +206,7 @@ export function without(pin: ClaimedPin, ends: (claim: Claim) => boolean): Claim
   const claims = pin.claims.filter((claim) => !ends(claim))
   if (claims.length === pin.claims.length) return pin
   if (claims.length === 0) return undefined
-  const wasGlyph = pin.claims.some((claim) => claim.by === GLYPH && ends(claim))
+  const wasGlyph = pin.claims.some((claim) => isOfGlyph(claim.by) && ends(claim))
   return { ...pin, claims, metadata: wasGlyph ? picked(pin.metadata, false) : pin.metadata }
 }
 
@@ -203,7 +216,7 @@ export function withoutExpired(pin: ClaimedPin, now: number): ClaimedPin | undef
 
 /** `pin rm` and `pin update` mean the owner's claim. They are also the way to unpin a glyph that nobody else pinned. */
 function claimMeant(pin: ClaimedPin, { claim }: PinRemoval): Claim | undefined {
-  return claim === undefined ? (claimOf(pin, OWNER) ?? claimOf(pin, GLYPH)) : claimOf(pin, claim)
+  return (claim === undefined ? claimOf(pin, OWNER) : undefined) ?? glyphClaimOf(pin)
 }
 
 export function withoutClaims(pin: ClaimedPin, which: PinRemoval): ClaimedPin | undefined {
@@ -219,8 +232,8 @@ export function withMovedClaim(
   which: PinRemoval,
 ): ClaimedPin {
   const claim = claimMeant(source, which)
-  const by = claim?.by === GLYPH && canBeGlyph(to) ? GLYPH : OWNER
+  const by = claim !== undefined && canBeGlyph(to) ? claim.by : OWNER
   // The next version of a glyph gets the copies that the owner asked for the version before.
-  const terms = claim === undefined || by === GLYPH ? strongestTerms(source.claims) : termsOf(claim)
+  const terms = claim === undefined || isOfGlyph(by) ? strongestTerms(source.claims) : termsOf(claim)
   return withAtLeast(described(target, inherited(source), by), by, terms)
 }

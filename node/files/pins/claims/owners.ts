@@ -5,7 +5,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../../base/http/rights.ts'
 import { ALSO_KEPT_FOR, EPOCH_PIN_NAME, isEpochPin, KEPT_FOR } from '../marks/marks.ts'
-import { claimantOf, claimOf, GLYPH, OWNER, VERSIONS, type ClaimedPin } from './claims.ts'
+import { claimantOf, glyphClaimOf, OWNER, PRIVATE_GLYPH, VERSIONS, type ClaimedPin } from './claims.ts'
 
 export type ClaimChange = readonly [cid: string, before: ClaimedPin | undefined, after: ClaimedPin | undefined]
 
@@ -22,6 +22,8 @@ interface Owner {
   /** What is lost when the pin is removed behind the feature's back. Absent if that is the usual way. */
   cost?: string
 }
+
+const OF_GLYPH: Owner = { what: 'a glyph', action: 'glyph.write', instead: '`kairos glyph update` replaces it' }
 
 const OWNERS: Readonly<Record<string, (id: string) => Owner>> = {
   readings(id) {
@@ -74,7 +76,8 @@ const OWNERS: Readonly<Record<string, (id: string) => Owner>> = {
   }),
   memory: () => ({ what: 'memory of the cell’s nodes', instead: '`kairos memory keep` says how long it stays' }),
   practice: () => ({ what: 'a kept session of practice', instead: 'the Practice room forgets it' }),
-  glyph: () => ({ what: 'a glyph', action: 'glyph.write', instead: '`kairos glyph update` replaces it' }),
+  glyph: () => OF_GLYPH,
+  [PRIVATE_GLYPH]: () => OF_GLYPH,
 }
 
 /** @param by - as in a claim. The claims of a kind that a later release has added are the node owner's alone. */
@@ -119,12 +122,16 @@ export function requireOwnersRights(caller: Caller, changes: readonly ClaimChang
 
 /** A name and metadata are enough to make a pin a glyph or epochs, which the whole mesh may read. */
 function requireRightToShare(caller: Caller, [cid, before, after]: ClaimChange): void {
-  const isNewGlyph = claimOf(after, GLYPH) !== undefined && claimOf(before, GLYPH) === undefined
+  const isNewGlyph = glyphClaimOf(after) !== undefined && glyphClaimOf(after)?.by !== glyphClaimOf(before)?.by
   const action = isEpochPin(after) && !isEpochPin(before) ? 'share.write' : isNewGlyph ? 'glyph.write' : undefined
   if (action === undefined || mayAccess(caller, action, ALL_RESOURCES)) return
-  throw new CodedError('E_FORBIDDEN', `this name and metadata would share ${cid} with the mesh`, {
-    hint: `choose another name or other metadata, or give ${caller.name} the right ${action}`,
-  })
+  throw new CodedError(
+    'E_FORBIDDEN',
+    `this name and metadata would make ${cid} ${isNewGlyph ? 'a glyph' : 'epochs, which the mesh may read'}`,
+    {
+      hint: `choose another name or other metadata, or give ${caller.name} the right ${action}`,
+    },
+  )
 }
 
 function withoutNames(pin: ClaimedPin | undefined): ClaimedPin | undefined {

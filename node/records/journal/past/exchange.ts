@@ -84,6 +84,7 @@ export class Exchange {
     // Only a full node may pass on the journals of others, or any amount of its own.
     const few = [...select(wanted, this.#node.membership.self.peerId), ...select(wanted, `${peer}`).slice(0, room)]
     await this.#past.adopt(this.#isFellow(peer) ? wanted : few)
+    await this.#past.takeRemarks(peer)
   }
 
   /** Copies the journals of a node that goes. If that is this node, another full node copies them. */

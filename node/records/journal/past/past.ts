@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { PeerId } from '@libp2p/interface'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { printable } from '../../../base/cli/text.ts'
@@ -11,6 +12,9 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import { openDatabase, type Database } from '../../../base/storage/database.ts'
 import { readOptional, writeFileDurable } from '../../../base/storage/files.ts'
 import { signHead } from '../journal.ts'
+import type { KeptRemark } from '../remarks/format.ts'
+import type { Remarks } from '../remarks/remarks.ts'
+import { RemarkStore } from '../remarks/store.ts'
 import type { MemoryDocument } from '../schemas.ts'
 import { Archive } from './archive.ts'
 import { findDatabases, listJournalsIn, readMeta, writeMeta, type JournalOwner } from './databases.ts'
@@ -22,6 +26,8 @@ import type { NodeSync } from '../schemas.ts'
 export interface PinnedMemory {
   /** Lists the pinned stretches that this cell has sealed. */
   listParts(signal: AbortSignal): Promise<Part[]>
+  /** Yields the sealed texts of memories. */
+  listRemarks(signal: AbortSignal): AsyncIterable<KeptRemark[]>
   /** Seals now, if the cell keeps its memory. It never rejects. */
   trySeal(signal: AbortSignal): Promise<void>
   /** Begins to keep the memory, unless the cell has decided on that already. */
@@ -45,6 +51,7 @@ const MAX_FAILURES = 4
 interface PastInit {
   node: NodeContext
   database: Database
+  remarks: Remarks
   /** Lists this node's present and earlier journals, and its copies. */
   listJournals(): Promise<StoredJournal[]>
   keptFrom(): number
@@ -57,6 +64,7 @@ export class Past {
   readonly #init: PastInit
   readonly #turn = new Semaphore(1)
   readonly #unread: { directory: string; reason: string }[] = []
+  #sealedRemarks: Promise<void> | undefined
   /** Resolves when the databases that were set aside have been read. */
   ready: Promise<void> = Promise.resolve()
 
@@ -105,6 +113,16 @@ export class Past {
     return (await node.load(pinnedMemory).catch(() => undefined))?.listParts(signal) ?? []
   }
 
+  /** A full node takes the sealed texts once in a run, when a memory's text is first missed. */
+  takeSealedRemarks(signal: AbortSignal): Promise<void> {
+    const { node, remarks } = this.#init
+    const take = async (): Promise<void> => {
+      if (!(await node.pins?.countHidden?.())?.agreed) return
+      for await (const some of (await node.load(pinnedMemory)).listRemarks(signal)) await remarks.store.put(some)
+    }
+    return (this.#sealedRemarks ??= take().catch(() => void (this.#sealedRemarks = undefined)))
+  }
+
   /** Stores the entries of these parts that this node lacks. They are durable when this resolves. */
   adopt(parts: readonly Part[]): Promise<void> {
     return this.#turn.run(async () => {
@@ -120,10 +138,35 @@ export class Past {
         const from = await held.findLacking(part)
         const stretch =
           from < part.to ? await part.load(from).catch((error: unknown) => void failures.push(error)) : undefined
-        if (stretch?.data.entries.some(({ length }) => length > 0)) held.add(await this.archive.add(stretch))
+        if (!stretch?.data.entries.some(({ length }) => length > 0)) continue
+        await this.#init.remarks.notice({ origin: part.origin, store: stretch }, true)
+        held.add(await this.archive.add(stretch))
       }
       if (failures.length > 0) throw failures[0]
     })
+  }
+
+  /** Copies from a peer the texts of all memories that the journals here name, as far as it has them. */
+  async takeRemarks(peer: PeerId): Promise<void> {
+    const { node, remarks, listJournals } = this.#init
+    const isFull = node.membership.member(peer)?.role === 'full'
+    for (const journal of await listJournals())
+      if (isFull || findWriter(journal) === `${peer}`) await remarks.notice(journal)
+    await remarks.fetchFrom(peer)
+  }
+
+  /** A text goes with the last entry or stretch that names it. */
+  async pruneRemarks(signal: AbortSignal): Promise<void> {
+    const oldest = new Map<string, number>()
+    const note = (writer: string, time: number): unknown =>
+      oldest.set(writer, Math.min(time, oldest.get(writer) ?? time))
+    const { node, remarks } = this.#init
+    const nowMs = Math.floor(node.clock.cutoff(0))
+    for (const journal of await this.listJournals())
+      if (journal.store.size > journal.store.first) note(findWriter(journal), await journal.store.firstTime())
+    for (const part of [...this.archive.parts, ...(await this.listPinned(signal))])
+      note(findWriter(part), part.times[0])
+    await remarks.store.prune((writer) => Math.min(nowMs, oldest.get(writer) ?? Math.floor(this.#init.keptFrom())))
   }
 
   async #importAll(): Promise<void> {
@@ -158,6 +201,7 @@ export class Past {
     const owner = JSON.parse((await readMeta(other, 'owner')) ?? 'null') as JournalOwner | null
     // A directory may have served another cell before, whose calls this one must not read.
     if (!isBackup && (owner?.meshId !== membership.meshId || owner.cell !== membership.self.cell)) return false
+    await this.#init.remarks.store.put(await Array.fromAsync(new RemarkStore(other).all()))
     const failures: unknown[] = []
     const take = async (journal: StoredJournal): Promise<void> => {
       if (findWriter(journal) === membership.self.peerId) journal.checkpoint = () => signHead(journal, privateKey)

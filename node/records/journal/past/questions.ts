@@ -6,6 +6,8 @@ import { withClocks } from '../epoch-clocks.ts'
 import type { HeldJournals } from '../held.ts'
 import { findAround, isEnclosed, LONGEST_SILENCE_MS, recall, refuseFuture, type Placed } from '../memory.ts'
 import { formatHistoryRow, history, listEntries, valuesBetween, type Listing, type Range } from '../reader.ts'
+import type { FoundSnapshot, SoughtSnapshot } from '../feature.ts'
+import type { Found, Remarks } from '../remarks/remarks.ts'
 import type { ReadableJournal } from '../remote.ts'
 import type { RunningJournal } from '../running.ts'
 import type { HistoryRow, JournalRow, MemoryDocument } from '../schemas.ts'
@@ -13,6 +15,7 @@ import { LAST_DATE_MS } from '../store.ts'
 import { joined, type Summary } from '../summary.ts'
 import { asHolding, Coverage, cutJournal, findWriter, overlaps } from './parts.ts'
 import type { Part, StoredJournal, Times } from './parts.ts'
+import { selectMemories, type Selection, type Writer } from './memories.ts'
 import { findSnapshots } from './snapshots.ts'
 
 /** A history that needs more stretches than this is drawn from their sums. */
@@ -47,7 +50,18 @@ export class Questions {
   }
 
   async recall(peer: string | undefined, time: number, signal: AbortSignal): Promise<MemoryDocument> {
-    return withClocks(this.#node, await this.#findState(peer, time, signal))
+    const state = await this.#findState(peer, time, signal)
+    if (state.note === undefined && state.isTextMissing === undefined) return withClocks(this.#node, state)
+    const { note: _note, record: _record, isTextMissing: _isMissing, ...values } = state
+    const at = Date.parse(state.time)
+    const memories = await Array.fromAsync(this.snapshots({ peer, from: at, to: at }, signal))
+    const { note, record, isTextMissing } = memories.find(({ index }) => index === state.index) ?? {}
+    const said = {
+      ...(note !== undefined && { note }),
+      ...(record && { record }),
+      ...(isTextMissing && { isTextMissing }),
+    }
+    return withClocks(this.#node, { ...values, ...said })
   }
 
   /** It looks further, in the end at other nodes, until it has the entries on both sides of the time. */
@@ -112,13 +126,58 @@ export class Questions {
     yield* rows
   }
 
+  /** Lists the memories of one node, or of all whose journals this full node has. */
   async *snapshots(
-    { peer, from, to = LAST_DATE_MS }: { peer?: string; from: number; to?: number },
+    { peer, all, ...selection }: Selection & { peer?: string | undefined; all?: boolean | undefined },
     signal: AbortSignal,
   ): AsyncGenerator<MemoryDocument> {
+    const writers = all === true ? await this.#listWriters(signal) : [await this.#writer(peer, signal)]
+    yield* selectMemories(this.#node, (memories) => this.#findTexts(memories, signal), writers, selection)
+  }
+
+  /** Finds the entry of a memory by its place, or by the CID of its block. */
+  async findSnapshot(sought: SoughtSnapshot, signal: AbortSignal): Promise<FoundSnapshot | undefined> {
+    const times: Times = 'cid' in sought ? [0, LAST_DATE_MS] : [sought.time, sought.time]
+    for (const { peerId, find } of await this.#listWriters(signal, 'cid' in sought ? undefined : sought.writer))
+      for (const { origin, index, phase, remark, cid } of await find(times)) {
+        const writer = origin === undefined ? peerId : findWriter({ origin })
+        if ('cid' in sought ? cid !== sought.cid : writer !== sought.writer || index !== sought.index) continue
+        return { writer, time: phase.t, index, isInJournal: remark.note !== '' || remark.record !== undefined }
+      }
+    return undefined
+  }
+
+  async #findTexts(memories: Parameters<Remarks['find']>[0], signal: AbortSignal): Promise<Found[]> {
+    const { remarks, past } = this.#running
+    const found = await remarks.find(memories, signal)
+    if (memories.every(([, { hash }], at) => hash === undefined || found[at] !== undefined)) return found
+    await past.takeSealedRemarks(signal)
+    return remarks.find(memories, signal)
+  }
+
+  async #writer(peer: string | undefined, signal: AbortSignal): Promise<Writer> {
     await this.#running.refreshCopy(await this.#held.peerIdOf(peer).catch(() => ''))
-    const journals = (await this.#gather(peer, [from, to], signal)).flat()
-    for (const found of await findSnapshots(journals, [from, to], signal)) yield withClocks(this.#node, found)
+    const { about, journals, parts } = await this.#findOrName(peer, signal)
+    const { peerId } = about
+    const name = (await this.#held.names()).get(peerId) ?? [...parts, ...journals].at(-1)?.name ?? peerId
+    const find: Writer['find'] = async (times) =>
+      findSnapshots((await this.#gather(peer, times, signal)).flat(), times, signal)
+    return { peerId, name, find }
+  }
+
+  /** A member whose journal has never been copied has no memories here. */
+  async #listWriters(signal: AbortSignal, only?: string): Promise<Writer[]> {
+    const [{ past }, { membership, network }] = [this.#running, this.#node]
+    const connected = network.libp2p.getPeers().filter((peer) => membership.member(peer)?.cell === membership.self.cell)
+    const stored = [...(await past.listJournals()), ...past.archive.parts, ...(await past.listPinned(signal))]
+    const peerIds = new Set([membership.self.peerId, ...stored.map(findWriter), ...connected.map(String)])
+    const chosen = [...peerIds].filter((peerId) => (only ?? peerId) === peerId)
+    const orNone = (error: unknown): [] => {
+      if (!['E_JOURNAL_NO_COPY', 'E_MEMBER_UNKNOWN'].includes(codeOf(error))) throw error
+      return []
+    }
+    const writers = await Promise.all(chosen.map((peerId) => this.#writer(peerId, signal)))
+    return writers.map((writer) => ({ ...writer, find: (times) => writer.find(times).catch(orNone) }))
   }
 
   async *history(peer: string | undefined, range: Range, signal: AbortSignal): AsyncGenerator<HistoryRow> {

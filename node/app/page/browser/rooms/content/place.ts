@@ -141,7 +141,7 @@ class ContentPlace extends Room {
   #inside({ self, entries, isAll }: Opened): unknown {
     if (self.kind === 'link') return html`<p class="empty">${t('This is a symbolic link.')}</p>`
     if (self.kind === 'glyph')
-      return html`<p class="empty"><a href=${glyphHref(self.name)}>${t('Practise with this glyph')}</a></p>`
+      return html`<p class="empty"><a href=${glyphHref(self.cid ?? self.name)}>${t('Practise with this glyph')}</a></p>`
     if (isData(self))
       return html`<p class="empty">${t('This is structured data, and not a file. Its download is a CAR archive.')}</p>`
     if (!isDirectory(self)) {

@@ -47,7 +47,7 @@ export function placeAt(address: string): Place {
   return { source: isFolder ? 'folder' : 'pin', root: isFolder ? first.slice('folder:'.length) : first, path }
 }
 
-export const glyphHref = (name: string): string => `#/practice/${encodeURIComponent(name.toWellFormed())}`
+export const glyphHref = (cid: string): string => `#/practice/${encodeURIComponent(cid)}`
 
 export const below = (place: Place, name: string): Place => ({ ...place, path: [...place.path, name] })
 

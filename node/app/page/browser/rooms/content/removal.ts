@@ -18,7 +18,7 @@ import { uploads } from './upload.ts'
 /** The page lists no more versions of a name than this. */
 export const MAX_VERSIONS = 1000
 
-const isOwners = ({ kind }: PinClaim): boolean => kind === 'owner' || kind === 'glyph'
+const isOwners = ({ kind }: PinClaim): boolean => kind === 'owner' || kind.endsWith('glyph')
 
 /** False if only jobs, names or other features keep the content. */
 export const isOwned = ({ claims }: Pin): boolean => claims?.some(isOwners) ?? true
@@ -30,6 +30,7 @@ function claimText({ kind, id = '', expires }: PinClaim): string {
     name: t('the name {0}', id.startsWith('ipns/') ? `/${id}` : `@${id}`),
     versions: t('another node’s pin'),
     glyph: t('a glyph'),
+    privateglyph: t('a glyph'),
     token: t('the token of {0}', id),
     job: t('a job'),
     update: t('an update'),

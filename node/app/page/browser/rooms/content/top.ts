@@ -21,7 +21,7 @@ const MAX_PAGES = 25
  */
 function isManaged({ name, metadata, claims }: PinDocument): boolean {
   if (['glyph', 'practice', 'model'].includes(metadata['type'] ?? '')) return true
-  const kinds = ['glyph', 'folder', 'readings', ...(name.startsWith('@') ? [] : ['host'])]
+  const kinds = ['glyph', 'privateglyph', 'folder', 'readings', ...(name.startsWith('@') ? [] : ['host'])]
   return claims?.every(({ kind }) => kinds.includes(kind)) === true
 }
 

@@ -99,7 +99,7 @@ async function courtyard(signal: AbortSignal): Promise<Chamber> {
 async function temple(signal: AbortSignal): Promise<Chamber> {
   const glyphs = await list<typeof listGlyphs>('/api/v1/glyphs', {}, signal)
   const own = glyphs.slice(0, MAX_THINGS).map(({ cid, name }) => {
-    return { name, kind: GLYPHS.kind, size: null, time: null, trail: `glyphs/${cid}`, href: glyphHref(name) }
+    return { name, kind: GLYPHS.kind, size: null, time: null, trail: `glyphs/${cid}`, href: glyphHref(cid) }
   })
   const isAll = own.length === glyphs.length
   return { style: 'room', name: GLYPHS.name, way: FROM_HALL, things: placed('glyphs', own), isAll, isMeasured: true }

@@ -47,9 +47,9 @@ export function placeNamedBy({ query }: Search): Place | undefined {
   return /^(ba[a-z2-7]{50,}|Qm\w{44})(\/|$)/.test(address) ? placeAt(address) : undefined
 }
 
-export function hrefOfHit({ kind, address, name }: Hit): string {
+export function hrefOfHit({ kind, address }: Hit): string {
   if (kind === 'event') return `#/journal/${address.slice('journal:'.length)}`
-  return kind === 'glyph' ? glyphHref(name) : hrefOf(placeAt(address))
+  return kind === 'glyph' ? glyphHref(address) : hrefOf(placeAt(address))
 }
 
 export function kindOfHit({ kind, name, place, path }: Hit): Kind {

@@ -11,8 +11,3 @@ export function wordsOf(text: string): string[] {
     .split(/\s+/)
     .filter((word) => word !== '')
 }
-
-/** The key by which the pinset is indexed. Lists show it, so it keeps its accents. */
-export function harmonyKey(text: string): string {
-  return text.normalize('NFC').toLowerCase()
-}

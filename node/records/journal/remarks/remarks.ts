@@ -1,0 +1,249 @@
+/**
+ * The texts of memories follow their journals to the full nodes of the cell, and go when the cell forgets them.
+ *
+ * - A node stores only a text whose hash stands in a journal that it keeps, so texts cannot outgrow the journals.
+ * - A full node learns from the agreed state what is forgotten. It tells the other roles, which have only their own texts.
+ */
+import type { PeerId } from '@libp2p/interface'
+import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
+import { memberId } from '../../../../protocols/shared/peer-id.ts'
+import type { NodeContext } from '../../../base/host/node-context.ts'
+import { servePeer } from '../../../base/http/peer-route.ts'
+import type { Handler } from '../../../base/http/serve.ts'
+import type { Database } from '../../../base/storage/database.ts'
+import { callNode } from '../../../mesh/calls/index.ts'
+import { isOfCell } from '../../../mesh/membership/index.ts'
+import { readsEntries, refuseStranger } from '../head-answer.ts'
+import type { Remark } from '../memory.ts'
+import { findWriter } from '../past/parts.ts'
+import { findRemarks } from '../past/snapshots.ts'
+import { forgetRemarks, MAX_REMARKS, readRemarks } from '../peer-routes.ts'
+import type { ReadableJournal } from '../remote.ts'
+import { forgotten } from './commands.ts'
+import { hashOf, memoryKeyOf, writerIn, type KeptRemark, type SaltedRemark } from './format.ts'
+import { RemarkStore } from './store.ts'
+
+/** A peer that lacks a wanted text is asked again after this time, or when a journal names a further one. */
+const RETRY_MS = 60_000
+/** The place up to which a journal has been searched is not worth a write for fewer entries. */
+const NOTED_ENTRIES = 4096
+const ASKED_FOR_READER = 3
+
+/** What is known of a memory's text: the text, that it is forgotten, or nothing. */
+export type Found = SaltedRemark | 'forgotten' | undefined
+type Journal = { origin: string; store: ReadableJournal }
+
+export function serveRemarks({ membership }: NodeContext, remarks: () => Remarks): Handler[] {
+  return [
+    servePeer(readRemarks, ({ params: { keys } }, peer) => {
+      if (!readsEntries(membership.self, peer)) throw refuseStranger()
+      return remarks().answer(keys)
+    }),
+    servePeer(forgetRemarks, async ({ params: { keys } }) => {
+      const { peerId, role } = membership.self
+      if (role === 'full' || keys.some((key) => writerIn(key) !== peerId))
+        throw new CodedError(
+          'E_JOURNAL_STRANGER',
+          'a node is told to erase only its own memories, and a full node none',
+        )
+      await remarks().store.forget(keys)
+      return null
+    }),
+  ]
+}
+
+export class Remarks {
+  readonly store: RemarkStore
+  readonly #node: NodeContext
+  readonly #stopped: AbortSignal
+  readonly #turns = new KeyedLock()
+  readonly #searched = new Map<string, { size: number; noted: number }>()
+  readonly #askedAt = new Map<string, number>()
+  /** The nodes that have erased all that is forgotten of them. */
+  readonly #told = new Set<string>()
+  readonly #writing = new Set<Promise<unknown>>()
+
+  constructor(node: NodeContext, database: Database, stopped: AbortSignal) {
+    this.#node = node
+    this.store = new RemarkStore(database)
+    this.#stopped = stopped
+  }
+
+  start(): void {
+    const { cellState } = this.#node
+    const start = forgotten.keyOf('')
+    const erase = (keys: readonly string[]): void => this.#inBackground('', () => this.erase(keys))
+    const eraseAll = (): void => erase(cellState ? [...forgotten.keys(cellState.tree)] : [])
+    const onChange = (changed: readonly string[]): void => {
+      const keys = changed.flatMap((key) => (key.startsWith(start) ? key.slice(start.length) : []))
+      if (keys.length > 0) erase(keys)
+    }
+    const unsubscribe = cellState?.subscribe(onChange, eraseAll)
+    this.#stopped.addEventListener('abort', () => unsubscribe?.())
+    eraseAll()
+  }
+
+  stop(): Promise<void> {
+    return this.#turns.idle()
+  }
+
+  /** Erases texts here, and on those of their writers that are connected. */
+  async erase(keys: readonly string[]): Promise<void> {
+    await this.store.forget(keys)
+    for (const writer of new Set(keys.map(writerIn))) {
+      this.#told.delete(writer)
+      if (this.#isConnected(writer)) this.#inBackground(writer, () => this.tell(writer))
+    }
+  }
+
+  /** Has a node without the agreed state erase its own texts that the cell has forgotten. */
+  async tell(writer: string): Promise<void> {
+    const { cellState, membership } = this.#node
+    if (this.#told.has(writer) || cellState === undefined || (membership.member(writer)?.role ?? 'full') === 'full')
+      return
+    const { tree } = cellState
+    const all = [...forgotten.keys(tree, `${writer}/`)]
+    for (let at = 0; at < all.length; at += MAX_REMARKS)
+      await callNode(
+        this.#node,
+        writer,
+        forgetRemarks,
+        { keys: all.slice(at, at + MAX_REMARKS) },
+        { signal: this.#stopped },
+      )
+    if (forgotten.use(tree).keys === forgotten.use(cellState.tree).keys) this.#told.add(writer)
+  }
+
+  /** Stores the text of a new memory of this node. A peer that has copied the entry meanwhile waits for the text. */
+  async keep<T extends { index: number; time: string }>(remark: SaltedRemark, entry: Promise<T>): Promise<T> {
+    const writing = entry.then(async (written) => {
+      await this.store.put([
+        [memoryKeyOf(this.#node.membership.self.peerId, Date.parse(written.time), written.index), remark],
+      ])
+      return written
+    })
+    this.#writing.add(writing)
+    return writing.finally(() => this.#writing.delete(writing))
+  }
+
+  /** Call this whenever the copy of a peer's journal has been brought up to date. */
+  follow(peer: PeerId, journal: Journal): void {
+    if (this.#turns.isBusy(`${peer}`)) return
+    this.#inBackground(`${peer}`, async () => {
+      await this.notice(journal)
+      await this.tell(`${peer}`)
+      if (performance.now() - (this.#askedAt.get(`${peer}`) ?? -Infinity) > RETRY_MS) await this.fetchFrom(peer)
+    })
+  }
+
+  /** Notes the texts that the new entries of a journal name. @param isPart - it is a stretch, which does not grow */
+  async notice({ origin, store }: Journal, isPart = false): Promise<void> {
+    const noted = isPart ? 0 : (this.#searched.get(origin)?.noted ?? (await this.store.searchedTo(origin)))
+    const [from, { size }] = [isPart ? 0 : (this.#searched.get(origin)?.size ?? noted), store]
+    const wanted: [string, string][] = []
+    for await (const { index, phase, remark } of findRemarks(store, [Math.min(from, size), size], this.#stopped))
+      if (remark?.hash !== undefined && phase !== undefined)
+        wanted.push([memoryKeyOf(findWriter({ origin }), phase.t, index), remark.hash])
+    await this.store.want(wanted)
+    if (wanted.length > 0) this.#askedAt.clear()
+    if (isPart) return
+    const isDue = wanted.length > 0 || size - noted >= NOTED_ENTRIES
+    if (isDue) await this.store.noteSearched(origin, size)
+    this.#searched.set(origin, { size, noted: isDue ? size : noted })
+  }
+
+  /** Copies the missing texts that a peer has. Only a full node has those of others. */
+  async fetchFrom(peer: PeerId): Promise<void> {
+    this.#askedAt.set(`${peer}`, performance.now())
+    const isFull = isOfCell(this.#node.membership, peer, ['full'])
+    const wanted = await Array.fromAsync(this.store.wanted(isFull ? '' : `${peer}/`))
+    for (let at = 0; at < wanted.length; at += MAX_REMARKS) {
+      const some = wanted.slice(at, at + MAX_REMARKS)
+      const found = await this.#ask(`${peer}`, some, this.#stopped)
+      await this.store.put(
+        found.flatMap((one, place): KeptRemark[] => (typeof one === 'object' ? [[some[place]![0], one]] : [])),
+      )
+    }
+  }
+
+  /** Finds texts here, and else at their writer and at the full nodes. What peers give is not stored. */
+  async find(memories: readonly (readonly [key: string, remark: Remark])[], signal: AbortSignal): Promise<Found[]> {
+    const { cellState, membership, network } = this.#node
+    const found = await Promise.all(memories.map(([key, { hash }]) => this.#own(key, hash)))
+    for (const [writer, places] of Map.groupBy(memories.keys(), (at) => writerIn(memories[at]![0]))) {
+      // Without the agreed state, a node cannot know which memories of others are forgotten.
+      const isOpen = (at: number): boolean =>
+        found[at] === undefined &&
+        (memories[at]![1].hash !== undefined || (!cellState && writer !== membership.self.peerId))
+      const full = network.libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
+      const peers = [...full.slice(0, ASKED_FOR_READER).map(String), ...(this.#isConnected(writer) ? [writer] : [])]
+      for (const peer of new Set(peers))
+        for (const open = places.filter(isOpen); open.length > 0;) {
+          const some = open.splice(0, MAX_REMARKS)
+          const asked = some.map((at) => [memories[at]![0], memories[at]![1].hash] as const)
+          const answers = await this.#ask(peer, asked, signal).catch(() => signal.throwIfAborted())
+          if (answers === undefined) break
+          for (const [place, at] of some.entries()) found[at] = answers[place]
+        }
+    }
+    return found
+  }
+
+  async answer(keys: readonly string[]): Promise<(SaltedRemark | 'forgotten' | null)[]> {
+    await Promise.allSettled(this.#writing)
+    return Promise.all(
+      keys.map(async (key) => ((await this.#isForgotten(key)) ? 'forgotten' : ((await this.store.get(key)) ?? null))),
+    )
+  }
+
+  async #own(key: string, hash: string | undefined): Promise<Found> {
+    if (await this.#isForgotten(key)) return 'forgotten'
+    return hash === undefined ? undefined : checked(await this.store.get(key), hash)
+  }
+
+  async #isForgotten(key: string): Promise<boolean> {
+    const { cellState } = this.#node
+    return (cellState !== undefined && forgotten.get(cellState.tree, key) === true) || this.store.isForgotten(key)
+  }
+
+  /** While a mesh rolls from 0.9.0, a node may know no texts beside its journals. */
+  async #ask(
+    peer: string,
+    wanted: readonly (readonly [string, string | undefined])[],
+    signal: AbortSignal,
+  ): Promise<Found[]> {
+    const answers = await callNode(
+      this.#node,
+      peer,
+      readRemarks,
+      { keys: wanted.map(([key]) => key) },
+      { signal },
+    ).catch((error: unknown) => (codeOf(error) === 'E_MEMBER_OUTDATED' ? [] : Promise.reject(error)))
+    return wanted.map(([, hash], at) => {
+      const answer = answers[at] ?? undefined
+      return answer === 'forgotten' ? answer : checked(answer, hash)
+    })
+  }
+
+  #isConnected(peerId: string): boolean {
+    return (
+      this.#node.membership.member(peerId) !== undefined &&
+      this.#node.network.libp2p.getConnections(memberId(peerId)).length > 0
+    )
+  }
+
+  /** The next look at the peer's journal, or the next start, tries again. */
+  #inBackground(key: string, task: () => Promise<void>): void {
+    if (this.#stopped.aborted) return
+    this.#turns.run(key, undefined, task).catch((error: unknown) => {
+      this.#node.log
+        .forComponent('kairos:journal')
+        .debug('the texts of memories are not up to date', { reason: messageOf(error) })
+    })
+  }
+}
+
+function checked(remark: SaltedRemark | undefined, hash: string | undefined): SaltedRemark | undefined {
+  return remark !== undefined && hashOf(remark) === hash ? remark : undefined
+}

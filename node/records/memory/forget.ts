@@ -1,0 +1,70 @@
+import { CID } from 'multiformats/cid'
+import { execute, isMemoryPin, pinOf } from '../../../consensus/cell-state/index.ts'
+import { isCid, parseCid } from '../../../protocols/shared/content-path.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
+import type { NodeContext } from '../../base/host/node-context.ts'
+import { asOwnWork } from '../../base/http/call-signals.ts'
+import type { DocumentOf } from '../../base/http/route.ts'
+import { isAway, listOwnRoster } from '../../mesh/cell/index.ts'
+import { findWriter, journal, memoryForget, memoryKeyOf } from '../journal/index.ts'
+import { isSigned } from './read.ts'
+import { ignoreUnpinned, readBlock } from './roots.ts'
+import type { forgetMemory } from './routes.ts'
+import { sealRemarks } from './sealed-remarks.ts'
+
+type Forgetting = DocumentOf<typeof forgetMemory>
+
+/** Has the cell agree that a memory is forgotten. It is safe to repeat, and a repetition finishes what was left. */
+export async function forget(
+  node: NodeContext,
+  text: string,
+  isDryRun: boolean,
+  call: AbortSignal,
+): Promise<Forgetting> {
+  if (!isCid(text)) throw new CodedError('E_CID_INVALID', `"${text}" is not a CID`, { hint: 'copy all of it' })
+  const [cid, cell, journals, signal] = [
+    `${parseCid(text).toV1()}`,
+    node.cellState!,
+    node.use(journal),
+    asOwnWork(call),
+  ]
+  await cell.read()
+  await cell.requireKnown(memoryForget.type)
+  const { writer, time, index, sharedNote } = await locate(node, cid, signal)
+  const entry = await journals.findSnapshot({ writer, time, index }, signal)
+  const roster = [node.membership.self, ...listOwnRoster(node)]
+  if (entry === undefined && !roster.some(({ peerId }) => peerId === writer)) throw unknown(cid)
+  const kept: Forgetting['kept'] = [
+    ...(entry !== undefined && entry.isInJournal ? (['journal'] as const) : []),
+    ...(sharedNote ? (['block'] as const) : []),
+  ]
+  const waiting = roster
+    .filter(({ peerId, role }) => (role === 'full' || peerId === writer) && peerId !== node.membership.self.peerId)
+    .filter(({ peerId }) => isAway(node, peerId))
+  const document = { cid, time: new Date(time).toISOString(), kept, waiting: waiting.map(({ name }) => name) }
+  if (isDryRun) return document
+  const key = memoryKeyOf(writer, time, index)
+  await execute(cell, memoryForget, { key })
+  await journals.erase(key)
+  if (isMemoryPin(pinOf(cell.tree, cid))) await node.operations.pins.remove(cid, signal).catch(ignoreUnpinned)
+  await sealRemarks(node, { addsNew: false }, signal)
+  return document
+}
+
+/** The block says where its memory stands. After the block has gone, only the journals do. */
+async function locate(node: NodeContext, cid: string, signal: AbortSignal) {
+  const members = pinOf(node.cellState!.tree, cid)?.allocations ?? []
+  const fetch = node.content.fetch([], { members, isReadOnly: true, maySearch: () => false })
+  const block = await readBlock(CID.parse(cid), (link) => fetch(link, signal)).catch(() => signal.throwIfAborted())
+  if (block?.kind === 'snapshot' && isSigned(block))
+    return { writer: findWriter(block), time: block.phase.t, index: block.index, sharedNote: block.note !== '' }
+  const found = block === undefined ? await node.use(journal).findSnapshot({ cid }, signal) : undefined
+  if (found === undefined) throw unknown(cid)
+  return { ...found, sharedNote: false }
+}
+
+function unknown(cid: string): CodedError {
+  return new CodedError('E_MEMORY_FORMAT', `${cid} is not a memory of a node of this cell`, {
+    hint: '`kairos memory ls --all` lists the memories with their CIDs',
+  })
+}
