@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import { isBeyondTrust } from '../../../consensus/chain/age.ts'
 import { isAfter, judgeState, newestKnown, statementCodec } from '../../../consensus/chain/signed-state.ts'
 import type { CellVersion, StateStatement, StateVerdict } from '../../../consensus/chain/signed-state.ts'
 import type { Operator } from '../../../consensus/chain/types.ts'
@@ -10,6 +11,7 @@ import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import { verify } from '../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { acceptsStale } from '../../base/http/call-signals.ts'
 import { callNode } from '../../mesh/calls/index.ts'
 import { startStopwatch } from '../../mesh/cell/index.ts'
 import { fullNodesOf } from '../../mesh/membership/index.ts'
@@ -92,7 +94,7 @@ export class StateReader {
   /** @throws {CodedError} E_CELL_UNKNOWN, or the question's failure */
   async read<T>(question: StateQuestion<T>): Promise<T> {
     const { cell, signal } = question
-    const [reasons, unsigned] = [[] as unknown[], [] as PeerId[]]
+    const [reasons, unsigned, outdated] = [[] as unknown[], [] as PeerId[], [] as PeerId[]]
     const [last, asked] = [this.known(cell), this.#asked.get(cell)]
     if (asked !== undefined && asked.ageMs() < REUSED_MS && last !== undefined && last === this.#acceptedOf(cell)) {
       const proved = await question.prove(asked.peer, last).then(
@@ -115,14 +117,19 @@ export class StateReader {
         return await (isGuessed ? guess : question.prove(peer, version))
       } catch (error) {
         signal.throwIfAborted()
+        // A member of release 0.9.0 signs only for the chain, so the others may know a newer state.
+        if (version === undefined && codeOf(error) === 'E_MEMBER_OUTDATED') {
+          outdated.push(peer)
+          continue
+        }
         reasons.push(error)
         if (version === undefined && !/^E_(PEER_UNREACHABLE|ABORTED)$/.test(codeOf(error))) unsigned.push(peer)
       }
     }
     // A cell that cannot sign may still prove what is known, and its members refuse if that has been replaced.
-    for (const peer of this.known(cell) === undefined ? [] : unsigned) {
+    for (const peer of [...unsigned, ...outdated]) {
       try {
-        return await question.prove(peer, await this.#fallBack(cell))
+        return await question.prove(peer, await this.#fallBack(cell, signal))
       } catch (error) {
         signal.throwIfAborted()
         reasons.push(error)
@@ -145,15 +152,8 @@ export class StateReader {
   }
 
   async #newest(peer: PeerId, cell: string, ended: AbortSignal): Promise<CellVersion> {
-    let signed: Uint8Array
-    try {
-      const signal = anySignal([ended, AbortSignal.timeout(TIMEOUT_MS)])
-      signed = await callNode(this.#node, peer, askState, {}, { signal })
-    } catch (error) {
-      // A member of release 0.9.0 signs only for the chain.
-      if (codeOf(error) === 'E_MEMBER_OUTDATED') return this.#fallBack(cell)
-      throw error
-    }
+    const signal = anySignal([ended, AbortSignal.timeout(TIMEOUT_MS)])
+    const signed = await callNode(this.#node, peer, askState, {}, { signal })
     let verdict = this.judge(cell, signed)
     if (verdict.refusal === 'future') {
       await this.#node.chain.reach(verdict.statement.epoch, anySignal([ended, AbortSignal.timeout(CATCH_UP_MS)]))
@@ -164,10 +164,12 @@ export class StateReader {
   }
 
   /** The chain's version is stored too, because a light node may lose its last epochs in a crash. */
-  async #fallBack(cell: string): Promise<CellVersion> {
-    const known = this.known(cell)
+  async #fallBack(cell: string, signal: AbortSignal): Promise<CellVersion> {
+    const [known, { chain, clock }] = [this.known(cell), this.#node]
+    if (isBeyondTrust(clock.latest() - chain.state.time, chain.state.policy) && !acceptsStale(signal))
+      throw new CodedError('E_NAME_UNPROVEN', REFUSALS.expired)
     if (known === undefined) throw new CodedError('E_NAME_UNPROVEN', 'it has not attested any state yet')
-    return this.#accept({ ...known, mesh: this.#node.chain.state.mesh, cell })
+    return this.#accept({ ...known, mesh: chain.state.mesh, cell })
   }
 
   #acceptedOf(cell: string): CellVersion | undefined {
