@@ -41,10 +41,15 @@ export async function* onBases<Row>(
       (error: unknown) => (/^E_(CAR_INCOMPLETE|BLOCK_)/.test(codeOf(error)) ? false : Promise.reject(error)),
     )
   }
+  const passesGuard = (root: CID): Promise<boolean> =>
+    Promise.resolve(content.guardOf(signal)?.requireBlock(root, signal)).then(
+      () => true,
+      () => false,
+    )
   try {
     for (const base of own) {
       const root = CID.parse(base.root)
-      const isOwn = mayAccess(caller, 'content.read', base.root)
+      const isOwn = mayAccess(caller, 'content.read', base.root) && (await passesGuard(root))
       if (!isOwn || (await content.built.find(recordKeysOf(root))) !== 'built') throw unusable(base.root)
       used.add(base)
       content.local.expectListed(base.root)

@@ -54,8 +54,12 @@ export async function diff(content: Content, call: CallOf<'diffContent'>) {
 export async function listTree(content: Content, call: CallOf<'listTree'>) {
   const { params, caller, signal } = call
   const { path, since } = params
-  const get = async (cid: CID): Promise<Uint8Array> =>
-    (await content.stored(cid, 'checksum')) ?? Promise.reject(new CodedError('E_CONTENT_NOT_FOUND', `${cid} is gone`))
+  async function get(cid: CID): Promise<Uint8Array> {
+    const bytes = await content.stored(cid, 'checksum')
+    if (bytes === undefined) throw new CodedError('E_CONTENT_NOT_FOUND', `${cid} is gone`)
+    await content.guardOf(signal)?.requireBlock(cid, signal)
+    return bytes
+  }
   const after = await content.open(path, signal)
   const mayCompare = since !== undefined && mayAccess(caller, 'content.read', since)
   const before: Side | undefined = mayCompare ? { cid: parseCid(since), get, signal } : undefined

@@ -64,6 +64,7 @@ async function resolve({ node, sources, origins }: JobParts, text: string, signa
   const blocks = origins.blocks(lease)
   const mesh = { get: node.content.fetching(), timeoutMs: MESH_FIRST_MS, signal }
   const get: GetBlock = async (cid) => {
+    await node.content.guardOf(signal)?.requireBlock(cid, signal)
     const known = await fromMesh(node, cid, mesh)
     if (known !== undefined) return known
     const limits = { isDirect: true, maxBytes: MAX_BLOCK_BYTES }
