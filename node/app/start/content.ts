@@ -28,6 +28,8 @@ const WITNESS_SEARCH_MS = 5000
 
 /** A refused reader waits this long for the members that a search dials. */
 const DIAL_PATIENCE_MS = 3000
+/** How long a light node waits to hear whether its cell has a pin, and how long that answer holds. */
+const [ASK_PIN_MS, PIN_ANSWER_MS] = [2000, 500]
 
 /** Opens the block store. A relay keeps no content and gets a stand-in that refuses every call. */
 export async function startContent(runtime: Runtime, services: Agreeing): Promise<Content> {
@@ -35,6 +37,7 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
   const { cell, database, membership, network } = services
   runtime.late.content = await runtime.life.start('content', async () => {
     if (ROLES[membership.self.role].content === 'forward') return NO_CONTENT
+    const isPinned = pinnedTest(runtime, services)
     const { createContent } = await import('../../files/content/content.ts')
     return createContent({
       libp2p: network.libp2p,
@@ -56,7 +59,7 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
       search: {
         circleOf: (peer) => circleOf(membership, `${peer}`),
         dialHolders: (all) => dialHolders(services, all),
-        patienceMs: (root) => patienceFor(services, root),
+        patienceMs: (root) => (isPinned(root) ? Infinity : patienceFor(services)),
       },
       describeAbsence: (root) => describeAbsence(services, root),
       resolveName: (path, signal, at) => runtime.features.use(names).resolvePath(path, signal, at),
@@ -111,9 +114,25 @@ function dialHolders({ membership, network: { libp2p } }: Agreeing, isThorough: 
   for (const { peerId } of some) libp2p.dial(memberId(peerId)).catch(() => undefined)
 }
 
-/** A pin of this cell is on its way, and in a large mesh only the DHT knows the holders, so those readers wait. */
-function patienceFor({ cell, membership, network }: Agreeing, root: CID): number {
-  if (network.isLarge || (cell && pinOf(cell.state.tree, root.toV1().toString()))) return Infinity
+/** A pin of this cell is on its way, so its readers wait. A light node asks its cell, and waits for the answer too. */
+function pinnedTest({ late }: Runtime, { cell, membership }: Agreeing): (root: CID) => boolean {
+  if (cell !== undefined) return (root) => pinOf(cell.state.tree, `${root.toV1()}`) !== undefined
+  const answers = new Map<string, boolean>()
+  async function ask(pins: PinService, root: string): Promise<void> {
+    answers.set(root, true)
+    answers.set(root, await pins.operations.get(root, AbortSignal.timeout(ASK_PIN_MS)).then(Boolean, () => false))
+    setTimeout(() => answers.delete(root), PIN_ANSWER_MS).unref()
+  }
+  return (cid) => {
+    const root = `${cid.toV1()}`
+    if (membership.self.role === 'light' && late.pins !== undefined && !answers.has(root)) void ask(late.pins, root)
+    return answers.get(root) === true
+  }
+}
+
+/** In a large mesh only the DHT knows the holders, so its readers wait. */
+function patienceFor({ membership, network }: Agreeing): number {
+  if (network.isLarge) return Infinity
   const present = new Set([membership.self.peerId, ...network.libp2p.getPeers().map(String)])
   const isAway = ({ peerId }: { peerId: string }): boolean => !present.has(peerId) && !!circleOf(membership, peerId)
   return membership.members().some(isAway) ? DIAL_PATIENCE_MS : 0
@@ -149,6 +168,7 @@ export async function startPins(
     const { openPins } = await import('../../files/pins/start.ts')
     return openPins(node, { content, database, pinsetIndex, counts: pinCounts })
   })
+  runtime.late.pins = pins
   if (cell === undefined) return pins
   const announce = (keys: readonly string[]): void => {
     const { tree } = cell.state

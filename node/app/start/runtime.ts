@@ -4,6 +4,7 @@ import type { NodeChain } from '../../mesh/chain/service.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { applyPower, LOW_POWER_TICK_MS } from '../../base/config/power.ts'
 import type { Config } from '../../base/config/schema.ts'
+import type { PinService } from '../../files/pins/open.ts'
 import type { Content } from '../../files/content/index.ts'
 import { EventLog, firstCursor } from '../../base/host/events.ts'
 import { FeatureHost } from '../../base/host/feature-host.ts'
@@ -32,6 +33,7 @@ interface LateServices {
   cell?: NodeCell
   chain?: NodeChain
   content?: Content
+  pins?: PinService
 }
 
 /** What exists before any service starts, and what every step of the start shares. */
