@@ -116,6 +116,19 @@ describe('partners', function () {
     expect(await output('alpha', `ls ${missing} --timeout 5s`)).to.match(/nobody offers .* gamma cannot be asked/)
   })
 
+  it('wait on a light node for a pin of their own cell that is on its way', async () => {
+    await mesh.join('phone', 'alpha', '--role', 'light')
+    const cid = await publish('beta', 'late', 'late')
+    await did('alpha', `pin add ${cid}`)
+    const read = run('phone', `cat ${cid}/data`)
+    // A read that began later has been refused when this returns.
+    for (let round = 0; round < 2; round++)
+      expect(await output('phone', `cat ${await publish('beta', 'own', `own ${round}`)}/data`)).to.include('offers it')
+    await did('beta', `pin add ${cid} --share alpha`)
+    expect((await read).stdout).to.equal('late')
+    await mesh.end('phone')
+  })
+
   it('see the same released versions, and who can free their room', async () => {
     for (const count of [1, 2]) {
       versions.push(await version())
@@ -156,6 +169,7 @@ describe('partners', function () {
 describe('a partnership that ends', function () {
   this.timeout(300_000)
   let [old, open] = ['', '']
+  let [tablet, unmet] = ['', '']
 
   before(async () => {
     mesh = await Household.open()
@@ -186,13 +200,39 @@ describe('a partnership that ends', function () {
     expect(await did('alpha', 'share ls')).to.match(/name +survey +beta /)
   })
 
+  it('knows the cell of a light device that is off after a restart', async () => {
+    await mesh.join('spare', 'alpha', '--role', 'light')
+    await did('alpha', `folder share photos ${await mesh.peerId('tablet')}`)
+    await mkdir(path('old'))
+    await did('alpha', `folder add ${path('old')} --key-file ${path('old.key')}`)
+    // This folder has no guest yet, and an owner that has never reported its release.
+    for (const node of ['spare', 'tablet']) await did('alpha', `folder share old ${await mesh.peerId(node)} --as owner`)
+    tablet = await mesh.peerId('tablet')
+    await mesh.join('unmet', 'beta', '--role', 'light')
+    unmet = await mesh.peerId('unmet')
+    for (const node of ['spare', 'tablet', 'unmet', 'alpha']) await mesh.end(node)
+    await mesh.run('alpha')
+    await mesh.succeeds('alpha', 'kv', 'set', 'restarted', '1')
+    expect((await did('alpha', 'share ls')).split(tablet)).to.have.length(3)
+  })
+
   it('ends the shares, the copies and the folders of an operator that is voted out', async () => {
+    await did('alpha', `folder share photos ${unmet}`)
     await did('alpha', 'validator move remove-operator beta')
     await vote('beta', /beta leaves/)
     await saysNot('alpha', 'share ls', /beta/)
     await saysNot('alpha', 'folder status photos', /beta/)
+    for (const name of ['photos', 'old']) await saysNot('alpha', `folder status ${name} --json`, new RegExp(tablet))
+    await mesh.run('tablet')
     expect((await json('alpha', `pin status ${old}`)).hosts).to.equal(undefined)
     expect(await output('alpha', `pin add ${open} --share beta`)).to.include('knows no cell "beta"')
+  })
+
+  it('goes on until it knows the cell of each device', async () => {
+    await says('alpha', 'folder status photos --json', new RegExp(unmet))
+    await mesh.run('unmet')
+    await mesh.dial('unmet', 'alpha')
+    await saysNot('alpha', 'folder status photos --json', new RegExp(unmet))
   })
 
   it('keeps the copies of that operator until they are freed', async () => {

@@ -8,6 +8,7 @@ import { servePeer } from '../../../base/http/peer-route.ts'
 import { preview } from '../../../base/http/preview.ts'
 import { demand, mayAccess } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
+import { noteCells } from '../home/device-cells.ts'
 import { folderHome } from '../home/feature.ts'
 import { lendLastSeen } from '../peer-routes.ts'
 import { accessStatus, checkAccess } from './access-health.ts'
@@ -213,7 +214,7 @@ function sharing(folders: Folders): Handler[] {
       const opened = await vault.open(signal)
       requireOwner(node, opened.version.access)
       const isSelf = peerId === node.membership.self.peerId
-      if (!isSelf && !dryRun) await meet(node, peerId, signal)
+      if (!isSelf && !dryRun) await meet(node, peerId, signal).then(() => noteCells(node, [peerId]))
       // The dry run for a ticket names this node in place of the guest, which does not exist yet.
       const invites = isSelf
         ? dryRun && role !== 'owner'
@@ -253,6 +254,13 @@ function sharing(folders: Folders): Handler[] {
   ]
 }
 
+/** Another owner may have listed a device, which this one meets later or only once. */
+async function follow(folders: Folders, signal: AbortSignal): Promise<void> {
+  const listed = [...folders.joined].flatMap(({ vault }) => vault.opened?.version.access.members ?? [])
+  await noteCells(folders.device.node, [...new Set(listed.map(({ peerId }) => peerId))])
+  await folders.followMoves(signal)
+}
+
 export async function create(node: NodeContext): Promise<RunningFeature<FolderSharing>> {
   const folders = new Folders({ node, home: await node.load(folderHome) })
   measureFolders(folders)
@@ -282,7 +290,7 @@ export async function create(node: NodeContext): Promise<RunningFeature<FolderSh
       pruningHandlers,
       () => folders.neighbourhood.handlers(),
     ].flatMap((handlersOf) => handlersOf(folders)),
-    tasks: [{ name: 'moved folders', everyMs: FOLLOW_MS, run: (signal) => folders.followMoves(signal) }],
+    tasks: [{ name: 'moved folders', everyMs: FOLLOW_MS, run: (signal) => follow(folders, signal) }],
     checks: async () => [
       ...[...folders.joined].flatMap((folder) => [checkFolder(node, folder), ...checkTrash(folder)]),
       ...(await checkAccess(folders)),

@@ -11,6 +11,7 @@ import { folders, type Folder } from './commands.ts'
 import { ANSWER_WITHIN_MS, Commits, getterOf, type Home } from './commits.ts'
 import { Damage } from './damage.ts'
 import { versionsOf } from './deltas.ts'
+import { noteCells } from './device-cells.ts'
 import type { DeviceReports } from './device-reports.ts'
 import { awaitsConfirmation, foldersOpenTo, isGuest, rootsFrom } from './guests.ts'
 import { HistorySizes } from './history-size.ts'
@@ -68,6 +69,7 @@ export class HomeServer {
     if (request.op !== 'devices') await this.#cell.read()
     if (request.op === 'list') return this.#list(peerId, limit, signal)
     const folder = this.#authorize(request, peerId)
+    if (folder !== undefined) await noteCells(this.#node, [peerId])
     if (request.op === 'watch') return this.#watch(request, signal)
     if (request.op === 'head') return folder === undefined ? null : await this.#head(request.id, folder, peerId)
     if (request.op === 'commit' && (folder !== undefined || request.base === null)) {

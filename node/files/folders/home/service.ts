@@ -6,7 +6,8 @@ import type { ScheduledTasks } from '../../../base/host/scheduler.ts'
 import { servePeer } from '../../../base/http/peer-route.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { askKept, createClient } from './client.ts'
-import { folders } from './commands.ts'
+import { folderRoles, folders } from './commands.ts'
+import { noteCells } from './device-cells.ts'
 import { DeviceReports } from './device-reports.ts'
 import { foldersOpenTo } from './guests.ts'
 import { HostedVersions } from './hosted.ts'
@@ -76,11 +77,14 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
       ),
     ],
     async start() {
-      const prefix = featureMapKeys('folders')
-      unsubscribe = cell.subscribe(
-        (keys) => keys.some((key) => key.startsWith(prefix)) && scheduleUpkeep(),
-        scheduleUpkeep,
-      )
+      const [prefix, ofRoles] = [featureMapKeys('folders'), featureMapKeys('folder-roles')]
+      unsubscribe = cell.subscribe((keys) => {
+        if (keys.some((key) => key.startsWith(prefix))) scheduleUpkeep()
+        if (!keys.some((key) => key.startsWith(ofRoles))) return
+        const devices = folderRoles.entries(cell.tree).flatMap(([, roles]) => Object.values(roles).flat())
+        // The next request of a device stores its cell too.
+        noteCells(node, [...devices]).catch(() => undefined)
+      }, scheduleUpkeep)
       scheduleUpkeep()
     },
     async stop() {

@@ -3,10 +3,12 @@ import { joinAudiences, type Shared } from '../../../base/host/audience.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { isHeldBack } from '../../pins/index.ts'
 import { folderLinks, folderRoles, folders } from './commands.ts'
+import { cellOfDevice } from './device-cells.ts'
 import { subjectOf } from './records.ts'
 
 /** The home cell does not know the names of its folders, so the rows have their ids, as short as in `folder ls`. */
-export function* listSharedFolders({ cellState, membership }: NodeContext): Generator<Shared> {
+export function* listSharedFolders(node: NodeContext): Generator<Shared> {
+  const { cellState, membership } = node
   const { tree } = cellState!
   for (const [id, { hosts, isRemoved }] of folders.entries(tree)) {
     if (isRemoved) continue
@@ -14,8 +16,7 @@ export function* listSharedFolders({ cellState, membership }: NodeContext): Gene
     const label = id.slice(0, 12)
     const row = { name: id, label }
     for (const peerId of new Set(devices)) {
-      // A device of another cell may not have connected since this node's start.
-      const cell = membership.recall(peerId)?.cell ?? membership.verifier.findCell(peerId)
+      const cell = cellOfDevice(node, peerId)
       if (cell !== undefined && cell !== membership.self.cell)
         yield { ...row, kind: 'folder', audience: [cell], end: command('folder unshare', [label, peerId]) }
     }

@@ -7,6 +7,7 @@ import { hasStoredState } from '../../../base/host/stored-state.ts'
 import { OWNER } from '../../../base/http/caller.ts'
 import { listFolderOffers, listFolders, type FolderRow } from '../device/routes.ts'
 import { folderRoles, folders } from '../home/commands.ts'
+import { cellOfDevice } from '../home/device-cells.ts'
 import { awaitsConfirmation } from '../home/guests.ts'
 
 const WAIT_MS = 3000
@@ -33,7 +34,7 @@ export function* listFoldersFor(node: NodeContext, cell: string): Generator<Offe
   const { tree } = node.cellState!
   for (const [id, { owner, writer, reader }] of folderRoles.entries(tree)) {
     const isOfCell = (peerId: string): boolean =>
-      node.membership.verifier.findCell(peerId) === cell && !awaitsConfirmation(node, id, peerId)
+      cellOfDevice(node, peerId) === cell && !awaitsConfirmation(node, id, peerId)
     if (folders.get(tree, id)?.isRemoved !== false) continue
     if ([...owner, ...writer].some(isOfCell)) yield { kind: 'folder', name: id, isWritable: true }
     else if (reader.some(isOfCell)) yield { kind: 'folder', name: id }

@@ -19,14 +19,20 @@ export function watchPartners(node: NodeContext): () => Promise<void> {
   const keyOf = ({ cell, height }: { cell: string; height: number }): string => `${cell}/${height}`
   const listDue = () => former.list().filter((one) => ended.getSync(keyOf(one)) === undefined)
   async function run(signal: AbortSignal): Promise<void> {
+    const failures: unknown[] = []
     for (const one of listDue().filter(({ cell }) => hasLeftMesh(node, cell))) {
       const features = allFeatures().filter(({ roles }) => roles?.includes(self.role) ?? true)
       const endings = features.map(async (feature) => feature.onPartnerGone?.(node, one.cell, signal))
-      // One feature that must wait for something does not hold up the others.
-      await Promise.allSettled(endings).then(() => Promise.all(endings))
+      // One feature that must wait for something holds up neither the other features nor the other cells.
+      const failed = (await Promise.allSettled(endings)).find((ending) => ending.status === 'rejected')
+      if (failed !== undefined) {
+        failures.push(failed.reason)
+        continue
+      }
       await ended.put(keyOf(one), new Uint8Array())
       node.log.forComponent('kairos:members').info(`${one.cell} has left the mesh, so its shares and copies have ended`)
     }
+    if (failures.length > 0) throw failures[0]
   }
   const isNeeded = (): boolean => listDue().some(({ cell }) => hasLeftMesh(node, cell))
   const spec = { name: 'end partnerships', everyMs: RETRY_MS, maxRetryMs: MAX_RETRY_MS, isNeeded, run }
