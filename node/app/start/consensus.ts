@@ -7,6 +7,7 @@ import { LOW_POWER_TICK_MS } from '../../base/config/power.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import type { PinsetIndex } from '../../files/pins/pinset-index.ts'
 import type { Connected } from './network.ts'
+import { followGuardedRoots, GUARDED_ROOTS } from '../../files/shared-content/guarded-roots.ts'
 import type { Runtime } from './runtime.ts'
 import type { Stored } from './storage.ts'
 
@@ -57,6 +58,13 @@ export async function startCell(runtime: Runtime, services: Stored & Connected):
       onFatal: runtime.fatal,
     })
     pinsetIndex.follow(cell.state)
+    followGuardedRoots({
+      store: database.sublevel(`feature-${GUARDED_ROOTS}`),
+      cell: cell.state,
+      has: async (cid) => (await late.content?.has(cid)) ?? true,
+      now: services.clock.system,
+      onError: (error) => runtime.main.debug('the guards of a root were not recorded', { error }),
+    })
     disconnectFormerMembers(cell, services)
     const release = (): void => releaseHeldNodes(services)
     cell.state.subscribe(release, release)

@@ -217,6 +217,16 @@ export class BlockIndex {
     this.#missing.delete(keyOf(multihash.bytes))
   }
 
+  get missingCount(): number {
+    return this.#missing.size
+  }
+
+  /** Lets the next steps look for the missing blocks again. Call it between steps. */
+  retryMissing(): void {
+    for (const cid of this.#missing.values().flatMap((cids) => cids)) this.#ready.push(cid)
+    this.#missing.clear()
+  }
+
   /** Deletes the rows that are no longer needed. Call it between steps. */
   async sweep(isLive: (scope: string) => boolean, signal: AbortSignal): Promise<void> {
     const reached = await this.#reachedFrom(isLive, signal)

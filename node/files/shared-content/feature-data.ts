@@ -5,8 +5,10 @@
  * One index covers the pins of such features. A second one covers the ordinary pins, and is built only when somebody asks
  * for a guarded block without its right.
  */
+import type { PeerId } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { pinOf, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
+import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { BoundedMap } from '../../../protocols/shared/bounded.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
@@ -28,13 +30,15 @@ import {
   rightToRead,
 } from '../pins/index.ts'
 import { AskedGuards } from './asked-guards.ts'
-import { PinScopes } from './pin-scopes.ts'
+import { GUARDED_ROOTS, lastGuardsOf, listGuardedRoots } from './guarded-roots.ts'
+import { PinScopes, type PinScopesInit } from './pin-scopes.ts'
 
 /** So few bytes follow from their hash. Empty files, empty directories and exit codes are among them. */
 const GUESSABLE_BYTES = 4
 const MAX_SENT = 16_384
 const MAX_TOLD_GUARDS = 16
 const FETCH_MS = 5000
+const [RETRY_MS, MAX_RETRY_MS] = [1000, 600_000]
 const UNREAD = new Uint8Array()
 
 /** A caller, or a member that asks for blocks. */
@@ -53,6 +57,9 @@ export class FeatureData {
   #guarded: Promise<PinScopes> | undefined
   #ordinary: Promise<PinScopes> | undefined
   #hasSeenGuards = false
+  /** The last search for the blocks that the index lacks, with their number and the connections at that time. */
+  #search = { state: '', round: 0, repeatAt: 0 }
+  #silentUntil = 0
 
   constructor(node: NodeContext) {
     this.#node = node
@@ -145,7 +152,31 @@ export class FeatureData {
   async #currentGuarded(): Promise<PinScopes> {
     const scopes = await (this.#guarded ??= this.#openGuarded())
     await scopes.catchUp()
+    if (scopes.index.missingCount > 0 && this.#beginSearch(scopes.index.missingCount)) scopes.index.retryMissing()
+    await scopes.catchUp()
     return scopes
+  }
+
+  /** A holder that returns is asked before anything is read from it. While nothing changes, the searches become rarer. */
+  #beginSearch(missing: number): boolean {
+    const { libp2p } = this.#node.network
+    const connections = this.#fullPeers().flatMap((peer) => libp2p.getConnections(peer).map(({ id }) => id))
+    const [last, now, state] = [this.#search, performance.now(), `${missing} ${connections.join()}`]
+    if (state === last.state && now < last.repeatAt) return false
+    const round = state === last.state ? last.round + 1 : 0
+    this.#search = { state, round, repeatAt: now + backoffMs(round, RETRY_MS, MAX_RETRY_MS) }
+    return true
+  }
+
+  /** Readers wait for the index, so after a timeout it goes on with the stored blocks, and a later search finds the rest. */
+  async #readLinked(cid: CID): Promise<Uint8Array | undefined> {
+    if (performance.now() < this.#silentUntil) return this.#node.content.stored(cid, 'checksum')
+    const signal = AbortSignal.timeout(FETCH_MS)
+    try {
+      return await this.#fromCell()(cid, signal)
+    } finally {
+      if (signal.aborted) this.#silentUntil = performance.now() + FETCH_MS
+    }
   }
 
   /** A light node has pins of its own too, such as a kept session of practice. */
@@ -162,15 +193,21 @@ export class FeatureData {
     if (!this.#hasSeenGuards) return []
     const above = scopes.index.isLinked(cid) ? await Array.fromAsync(scopes.index.scopesOf(cid)) : []
     const { tree } = this.#node.cellState!
-    const pins = [...rootsAt(tree, cid), ...above.flatMap((root) => pinOf(tree, root) ?? [])]
-    return pins.flatMap((pin) => guardsOf(claimedIn(tree, pin)).map((by) => ({ by, root: pin.cid })))
+    return [...cidsOf(cid), ...above].flatMap((root) => {
+      const pin = pinOf(tree, root)
+      const guards = pin === undefined ? [] : guardsOf(claimedIn(tree, pin))
+      return (guards.length > 0 ? guards : lastGuardsOf(this.#node.store(GUARDED_ROOTS), root)).map((by) => ({
+        by,
+        root,
+      }))
+    })
   }
 
   async #isOrdinary(cid: CID): Promise<boolean> {
     const { cellState, content } = this.#node
     const opens = (pin: AgreedPin | undefined): boolean =>
       pin !== undefined && isOrdinary(claimedIn(cellState!.tree, pin))
-    if (rootsAt(cellState!.tree, cid).some(opens)) return true
+    if (cidsOf(cid).some((root) => opens(pinOf(cellState!.tree, root)))) return true
     if (((await content.sizeOf(cid)) ?? Infinity) <= GUESSABLE_BYTES) return true
     const scopes = await (this.#ordinary ??= this.#open('ordinary-blocks', (tree, pin) =>
       isOrdinary(claimedIn(tree, pin)),
@@ -183,20 +220,26 @@ export class FeatureData {
     const { content } = this.#node
     const isGuarded = (tree: Tree, pin: AgreedPin): boolean =>
       guardsOf(claimedIn(tree, pin)).length > 0 && (this.#hasSeenGuards = true)
+    const roots = this.#node.store(GUARDED_ROOTS)
+    const list = async (): Promise<string[]> => {
+      const all = await listGuardedRoots(roots)
+      this.#hasSeenGuards ||= all.length > 0
+      return all
+    }
     return this.#open('guarded-blocks', isGuarded, {
-      has: (cid) => content.has(cid),
-      stored: (cid) => this.#fromCell()(cid, AbortSignal.timeout(FETCH_MS)),
+      content: { has: (cid) => content.has(cid), stored: (cid) => this.#readLinked(cid) },
+      kept: { list, has: (root) => lastGuardsOf(roots, root).length > 0 && (this.#hasSeenGuards = true) },
     })
   }
 
   async #open(
     store: string,
     isIndexed: (tree: Tree, pin: AgreedPin) => boolean,
-    content: Pick<NodeContext['content'], 'stored' | 'has'> = this.#node.content,
+    further: Pick<PinScopesInit, 'content' | 'kept'> = {},
   ): Promise<PinScopes> {
     const scopesOf = (tree: Tree, pin: AgreedPin) =>
       isIndexed(tree, pin) && pin.mode === 'recursive' && !isLeaf(CID.parse(pin.cid)) ? [{ isDirect: false }] : []
-    const scopes = new PinScopes(this.#node, { store, scopesOf, content })
+    const scopes = new PinScopes(this.#node, { store, scopesOf, ...further })
     await scopes.start()
     return scopes
   }
@@ -208,16 +251,19 @@ export class FeatureData {
 
   /** Reads from the store, or else from the connected full nodes of the cell and from one further member. */
   #fromCell(peerId?: string): GetBlock {
-    const { content, membership, network } = this.#node
-    const full = network.libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
-    const holders = peerId ? [memberId(peerId), ...full] : full
-    return content.fetching({ holders, isReadOnly: true, maySearch: () => false })
+    const holders = peerId ? [memberId(peerId), ...this.#fullPeers()] : this.#fullPeers()
+    return this.#node.content.fetching({ holders, isReadOnly: true, maySearch: () => false })
+  }
+
+  #fullPeers(): PeerId[] {
+    const { membership, network } = this.#node
+    return network.libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
   }
 }
 
-/** Returns the pins whose root is this block, under any codec. */
-function rootsAt(tree: Tree, { code, multihash }: CID): AgreedPin[] {
-  return [...new Set([code, ...CODECS])].flatMap((one) => pinOf(tree, `${CID.createV1(one, multihash)}`) ?? [])
+/** Returns the CIDs under which a pin can have this block as its root. */
+function cidsOf({ code, multihash }: CID): string[] {
+  return [...new Set([code, ...CODECS])].map((one) => `${CID.createV1(one, multihash)}`)
 }
 
 /** The pin of such a block fails by itself, and says why. */

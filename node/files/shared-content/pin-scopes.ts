@@ -10,13 +10,15 @@ const PINS_PER_STEP = 512
 /** More changed roots than this are not remembered, and all pins are read again. */
 const MAX_CHANGED = 16_384
 
-interface PinScopesInit {
+export interface PinScopesInit {
   /** The name of the store that holds the index. */
   store: string
   /** Returns the scopes in which a pin lies. A scope is the pin's CID, unless it is named. */
   scopesOf(tree: Tree, pin: AgreedPin): readonly { scope?: string; isDirect: boolean }[]
   /** The scopes that a sweep must keep although no pin has them. */
   lent?(): Iterable<string>
+  /** The roots that are their own scopes although their pins may be gone. */
+  kept?: { has(root: string): boolean; list(): Promise<string[]> }
   /** Where the links are read. The default is the node's store. */
   content?: Pick<Content, 'stored' | 'has'>
 }
@@ -30,6 +32,8 @@ export class PinScopes {
   /** What has yet to be indexed: the pins that changed, and the rest of a pass over all pins. */
   readonly #changed = new Set<string>()
   #unread: Iterator<AgreedPin> | undefined
+  /** The kept roots that have yet to be indexed. They are listed after each pass over all pins. */
+  #kept: string[] | undefined
   #step: Promise<void> | undefined
 
   constructor(node: NodeContext, init: PinScopesInit) {
@@ -63,6 +67,7 @@ export class PinScopes {
   rescan(): void {
     this.#changed.clear()
     this.#unread = this.#node.cellState && pins(this.#node.cellState.tree)
+    this.#kept = undefined
   }
 
   /** Returns the first scope of a block that passes a test. It indexes only until it has found one. */
@@ -89,7 +94,8 @@ export class PinScopes {
 
   get #isBehind(): boolean {
     const { isBehind, isSweepDue } = this.index
-    return isBehind || isSweepDue || this.#step !== undefined || this.#changed.size > 0 || this.#unread !== undefined
+    const hasUnread = this.#changed.size > 0 || this.#unread !== undefined || this.#kept?.length !== 0
+    return isBehind || isSweepDue || this.#step !== undefined || hasUnread
   }
 
   async #advance(): Promise<void> {
@@ -100,6 +106,10 @@ export class PinScopes {
     for (const pin of this.#takePins())
       for (const { scope = pin.cid, isDirect } of this.#init.scopesOf(this.#node.cellState!.tree, pin))
         (isDirect ? alone : followed).push({ scope, cid: CID.parse(pin.cid) })
+    if (this.#unread === undefined) {
+      const kept = (this.#kept ??= (await this.#init.kept?.list()) ?? [])
+      for (const scope of kept.splice(-PINS_PER_STEP)) followed.push({ scope, cid: CID.parse(scope) })
+    }
     await this.index.add(alone, { areAlone: true })
     await this.index.add(followed)
     await (this.index.isBehind ? this.index.step() : nextTurn())
@@ -108,6 +118,7 @@ export class PinScopes {
   #takePins(): AgreedPin[] {
     const changed = this.#changed.values().take(PINS_PER_STEP).toArray()
     for (const cid of changed) this.#changed.delete(cid)
+    this.#kept?.push(...changed.filter((cid) => this.#init.kept?.has(cid)))
     const taken = changed.flatMap((cid) => pinOf(this.#node.cellState!.tree, cid) ?? [])
     while (changed.length === 0 && taken.length < PINS_PER_STEP && this.#unread !== undefined) {
       const next = this.#unread.next()
@@ -119,7 +130,7 @@ export class PinScopes {
 
   async #sweep(): Promise<void> {
     const tree = this.#node.cellState?.tree
-    const live = new Set(this.#init.lent?.())
+    const live = new Set([...(this.#init.lent?.() ?? []), ...((await this.#init.kept?.list()) ?? [])])
     let read = 0
     for (const pin of tree === undefined ? [] : pins(tree)) {
       for (const { scope = pin.cid } of this.#init.scopesOf(tree!, pin)) live.add(scope)

@@ -1,5 +1,5 @@
 // Plants markers in the data of features, and asks for them as the limited members and the tokens of the same cell.
-import { readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as dagPb from '@ipld/dag-pb'
 import { expect } from 'chai'
@@ -174,6 +174,15 @@ describe('the data of features', function () {
       ).to.equal(8)
   })
 
+  it('is not the old side of a comparison', async () => {
+    const empty = await linkTo('desk', await did('desk', `add -Q ${await file('other.txt', 'other text')}`))
+    const path = `/api/v1/tree?path=${empty}&since=${secrets.get('result')}`
+    expect(`${(await request('desk', path)).body}`).to.include('stdout')
+    expect(`${(await request('desk', path, { as: token })).body}`)
+      .to.include('loot')
+      .and.not.include('stdout')
+  })
+
   it('reaches no limited member that knows its CID, also not through a light node that has it', async () => {
     const answers = await Promise.all([...secrets.values()].map((cid) => block('tablet', cid).catch(() => undefined)))
     expect(answers.filter((answer) => answer?.status === 200)).to.deep.equal([])
@@ -214,5 +223,44 @@ describe('the data of features', function () {
     expect(await did('desk', `job run ${mesh.stage.path('pay.js')} --env A=x --token ${token}`)).to.match(/^x/)
     await did('desk', `pin add ${await linkTo('desk', secrets.get('stdout')!)}`)
     expect(await did('tablet', `cat ${secrets.get('stdout')}`)).to.equal(mark('result of a job'))
+  })
+
+  it('stays guarded after its pin has ended, also after a restart', async () => {
+    await mkdir(mesh.stage.path('ended'))
+    await file('ended/log', mark('ended session'))
+    const root = await did('desk', `add -rQ --no-pin ${mesh.stage.path('ended')}`)
+    const { cid: child } = await mesh.json('desk', 'stat', `${root}/log`)
+    await did('desk', `pin add ${root} --metadata type=practice`)
+    await did('desk', `pin rm ${root}`)
+    async function expectGuarded() {
+      for (const cid of [root, child]) expect(`${(await block('desk', cid, token)).body}`).to.include('practice.read')
+      expect(await did('desk', `cat ${child}`)).to.equal(mark('ended session'))
+    }
+    await expectGuarded()
+    await mesh.end('desk')
+    await mesh.run('desk')
+    await mesh.succeeds('desk', 'kv', 'set', 'back', '1')
+    await expectGuarded()
+    await did('desk', `pin add ${root}`)
+    expect(await did('desk', `cat ${child} --token ${token}`)).to.equal(mark('ended session'))
+  })
+
+  it('is guarded on a node that could not read its links while its holder was off', async () => {
+    await mesh.join('nas', 'desk')
+    await mesh.join('attic', 'desk')
+    await mesh.signers('desk', ['desk', 'nas', 'attic'])
+    await mkdir(mesh.stage.path('far'))
+    await file('far/log', mark('far session'))
+    const root = await did('nas', `add -rQ --no-pin ${mesh.stage.path('far')}`)
+    const { cid: child } = await mesh.json('nas', 'stat', `${root}/log`)
+    await did('nas', `pin add ${root} --metadata type=practice --replication 1 --allocations nas --wait`)
+    await mesh.end('nas')
+    await mesh.succeeds('attic', 'kv', 'set', 'without', 'nas')
+    await eventually('the root is guarded', async () =>
+      `${(await block('attic', root, token)).body}`.includes('practice.read'),
+    )
+    await mesh.run('nas')
+    await mesh.connect('attic', 'nas')
+    expect(`${(await block('attic', child, token)).body}`).to.include('practice.read')
   })
 })

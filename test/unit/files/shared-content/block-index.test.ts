@@ -51,6 +51,20 @@ describe('the index of shared blocks', () => {
     return open()
   })
 
+  it('reads a block that it has missed when it is told to retry, although nothing was stored', async () => {
+    const leaf = await put('leaf')
+    const root = await put({ leaf })
+    const bytes = blocks.get(`${root}`)
+    blocks.delete(`${root}`)
+    await index.add([{ scope: 'a', cid: root }])
+    await catchUp()
+    expect([index.missingCount, await scopesOf(leaf)]).to.deep.equal([1, []])
+    blocks.set(`${root}`, bytes)
+    index.retryMissing()
+    await catchUp()
+    expect([index.missingCount, await scopesOf(leaf)]).to.deep.equal([0, ['a']])
+  })
+
   it('leads from a block to each root above it, except a root that stands alone', async () => {
     const leaf = await put('leaf')
     const [a, b, c] = [await put([await put({ leaf })]), await put({ b: leaf }), await put({ c: leaf })]
