@@ -42,6 +42,12 @@ const ownParts = (node: NodeContext, versions: HostedVersions): Pick<FolderHome,
   kept: (...call) => askKept(node, versions, ...call),
 })
 
+/** A failure does no harm, because the next request of a device stores its cell too. */
+function noteListedCells(node: NodeContext, { tree }: CellState): void {
+  const devices = folderRoles.entries(tree).flatMap(([, roles]) => Object.values(roles).flat())
+  noteCells(node, [...devices]).catch(() => undefined)
+}
+
 function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHome> {
   const { membership } = node
   const versions = new HostedVersions(node)
@@ -80,10 +86,7 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
       const [prefix, ofRoles] = [featureMapKeys('folders'), featureMapKeys('folder-roles')]
       unsubscribe = cell.subscribe((keys) => {
         if (keys.some((key) => key.startsWith(prefix))) scheduleUpkeep()
-        if (!keys.some((key) => key.startsWith(ofRoles))) return
-        const devices = folderRoles.entries(cell.tree).flatMap(([, roles]) => Object.values(roles).flat())
-        // The next request of a device stores its cell too.
-        noteCells(node, [...devices]).catch(() => undefined)
+        if (keys.some((key) => key.startsWith(ofRoles))) noteListedCells(node, cell)
       }, scheduleUpkeep)
       scheduleUpkeep()
     },

@@ -44,6 +44,7 @@ import { answers } from '../../../../node/files/folders/home/schemas.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { NEVER } from '../../../helpers/content/pin-fixtures.ts'
 import { inFull } from '../../../helpers/in-full.ts'
+import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
 
 const TABLE = createCommandTable<any>([...CORE_COMMANDS, ...COMMANDS, ...HOSTING])
@@ -72,8 +73,10 @@ class Home {
   readonly listeners = new Set<any>()
   readonly put = async (cid, bytes) => void this.blocks.set(nameOf(cid), bytes)
   readonly hosted = new Map()
+  readonly store = new MemorySublevel()
   readonly node: any = {
     cellState: this,
+    store: () => this.store,
     chain: { state: { operators: [] } },
     network: { libp2p: { peerId: peerIdFromPrivateKey(OWNER.key), getPeers: () => [] } },
     clock: steadyClock(() => this.now),
