@@ -53,7 +53,8 @@ function serverOf(cellState, { get, put }) {
     fetch: () => get,
     local: { ...local, stat, onDamaged() {} },
   }
-  return new HomeServer({ node: { cellState, membership, content, clock: { now: () => 1 } } }, NEVER)
+  const store = () => ({ getSync: () => Buffer.from('home') })
+  return new HomeServer({ node: { cellState, membership, content, store, clock: { now: () => 1 } } }, NEVER)
 }
 
 class Folder {
