@@ -7,7 +7,8 @@ import { LOW_POWER_TICK_MS } from '../../base/config/power.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import type { PinsetIndex } from '../../files/pins/pinset-index.ts'
 import type { Connected } from './network.ts'
-import { followGuardedRoots, GUARDED_ROOTS } from '../../files/shared-content/guarded-roots.ts'
+import { pinCount } from '../../../consensus/cell-state/index.ts'
+import type { CellState } from '../../mesh/cell/index.ts'
 import type { Runtime } from './runtime.ts'
 import type { Stored } from './storage.ts'
 
@@ -22,6 +23,25 @@ interface InCell {
 
 /** The services that run once the chain has started. */
 export type Agreeing = Stored & Connected & InCell & { chain: NodeChain }
+
+/** Call it before the cell opens its state, so that no entry is missed. A cell without pins loads nothing for it. */
+function followGuardedRoots({ late, main }: Runtime, { database, clock }: Stored & Connected, cell: CellState): void {
+  const onError = (error: unknown): void => main.debug('the guards of a root were not recorded', { error })
+  const load = async () =>
+    (await import('../../files/shared-content/guarded-roots.ts')).recordGuardedRoots({
+      openStore: (name) => database.sublevel(`feature-${name}`),
+      cell,
+      has: async (cid) => (await late.content?.has(cid)) ?? true,
+      now: clock.system,
+      onError,
+    })
+  let recording: ReturnType<typeof load> | undefined
+  function onChange(keys?: readonly string[]): void {
+    if (recording === undefined && pinCount(cell.tree) === 0) return
+    ;(recording ??= load()).then((record) => record(keys)).catch(onError)
+  }
+  cell.subscribe(onChange, () => onChange())
+}
 
 /** Starts Raft with the other full nodes of this node's cell. */
 export async function startCell(runtime: Runtime, services: Stored & Connected): Promise<InCell> {
@@ -58,13 +78,7 @@ export async function startCell(runtime: Runtime, services: Stored & Connected):
       onFatal: runtime.fatal,
     })
     pinsetIndex.follow(cell.state)
-    followGuardedRoots({
-      store: database.sublevel(`feature-${GUARDED_ROOTS}`),
-      cell: cell.state,
-      has: async (cid) => (await late.content?.has(cid)) ?? true,
-      now: services.clock.system,
-      onError: (error) => runtime.main.debug('the guards of a root were not recorded', { error }),
-    })
+    followGuardedRoots(runtime, services, cell.state)
     disconnectFormerMembers(cell, services)
     const release = (): void => releaseHeldNodes(services)
     cell.state.subscribe(release, release)

@@ -4,7 +4,7 @@ import { CID } from 'multiformats/cid'
 import { pinOf, pins, type Tree } from '../../../consensus/cell-state/index.ts'
 import type { Sublevel, Write } from '../../base/storage/sublevel.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
-import { claimedIn, guardsOf, isOrdinary } from '../pins/claims/readers.ts'
+import { claimedIn, guardsOf, isOrdinary } from '../pins/index.ts'
 
 export const GUARDED_ROOTS = 'guarded-roots'
 /** This row says that the pins from before the first start are recorded. It sorts before every CID. */
@@ -32,15 +32,17 @@ export async function listGuardedRoots(store: Sublevel): Promise<string[]> {
 }
 
 interface GuardedRootsInit {
-  store: Sublevel
-  cell: Pick<CellState, 'tree' | 'subscribe'>
+  openStore(name: string): Sublevel
+  cell: Pick<CellState, 'tree'>
   has(cid: CID): Promise<boolean>
   now(): number
   onError(error: unknown): void
 }
 
-/** Call it before the cell opens its state, so that no entry is missed. */
-export function followGuardedRoots({ store, cell, has, now, onError }: GuardedRootsInit): void {
+/** @returns a function that takes the changed keys of the cell's state, or nothing if the state was replaced */
+export function recordGuardedRoots(init: GuardedRootsInit): (keys?: readonly string[]) => void {
+  const { cell, has, now, onError } = init
+  const store = init.openStore(GUARDED_ROOTS)
   let [queue, isScanned, prunedAt] = [Promise.resolve(), false, -Infinity]
   const enqueue = (work: () => Promise<void>): void => void (queue = queue.then(work).catch(onError))
 
@@ -87,10 +89,9 @@ export function followGuardedRoots({ store, cell, has, now, onError }: GuardedRo
     enqueue(() => store.put(SCANNED, new Uint8Array()))
   }
 
-  function onChange(keys: readonly string[]): void {
-    if (!isScanned && store.getSync(SCANNED) === undefined) scan().catch(onError)
+  return (keys) => {
+    if (keys === undefined || (!isScanned && store.getSync(SCANNED) === undefined)) scan().catch(onError)
     isScanned = true
-    note(cell.tree, new Set(keys.flatMap((key) => ROOT_IN_KEY.exec(key)?.[1] ?? [])))
+    note(cell.tree, new Set(keys?.flatMap((key) => ROOT_IN_KEY.exec(key)?.[1] ?? [])))
   }
-  cell.subscribe(onChange, () => void scan().catch(onError))
 }
