@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
+import { awaitReady, LEFT_MESH } from '../../node/ops/admin/bring-up.ts'
 import { Household } from '../helpers/cell/household.ts'
 import { eventually } from '../helpers/processes.ts'
 
@@ -190,6 +191,7 @@ describe('a partnership that ends', function () {
     await writeFile(path('photos/one'), 'first')
     await did('alpha', `folder add ${path('photos')} --key-file ${path('photos.key')} --with beta`)
     await did('alpha', 'folder share photos beta')
+    await mesh.succeeds('beta', 'folder', 'join', 'photos', path('their-photos'), '--cell', 'alpha')
     expect(await did('tablet', `cat ${open}/data`)).to.equal('for all')
   })
   after(() => mesh.close())
@@ -198,6 +200,11 @@ describe('a partnership that ends', function () {
     expect(await did('friend', 'leave --operator --yes')).to.include('friend is no longer an operator')
     await saysNot('alpha', 'share ls', /friend/)
     expect(await did('alpha', 'share ls')).to.match(/name +survey +beta /)
+    await mesh.end('friend')
+    await mesh.run('friend')
+    await says('friend', 'status', /friend has left the mesh/)
+    expect(await output('friend', 'cat @alpha/survey/data')).to.include('this cell, friend, has left the mesh')
+    await mesh.end('friend')
   })
 
   it('knows the cell of a light device that is off after a restart', async () => {
@@ -256,6 +263,25 @@ describe('a partnership that ends', function () {
       await eventually(`${node} is refused`, async () => (await mesh.dial(node, 'alpha')).includes('E_OPERATOR_LEFT'))
     expect(await isConnected('alpha', 'beta')).to.equal(false)
     expect((await json('alpha', 'doctor')).findings.filter(({ ok }) => !ok)).to.deep.equal([])
+  })
+
+  it('says on its nodes that the cell has left, instead of telling them to wait', async () => {
+    await mesh.end('beta')
+    await mesh.run('beta')
+    const left = /this cell, beta, has left the mesh/
+    expect(await output('beta', 'cat @alpha/survey/data'))
+      .to.match(left)
+      .and.include('name set survey ')
+    expect(await output('beta', 'cat @alpha/open/data')).to.match(left)
+    await did('beta', `name set survey ${old}`)
+    expect(await did('beta', 'cat @survey/data')).to.equal('before')
+    await says('beta', 'folder status photos', left)
+    expect(await output('beta', 'status'))
+      .to.include('beta has left the mesh')
+      .and.not.include('waits for')
+    const status = await json('beta', 'status')
+    expect((await awaitReady({} as never, async () => status)).reasons).to.eql([LEFT_MESH])
+    expect(await json('alpha', 'status')).not.to.have.property('hasLeftMesh')
   })
 
   it('holds after a restart, and at an operator that joins later', async () => {

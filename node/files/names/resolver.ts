@@ -3,6 +3,7 @@ import { CodedError, codeOf, suggestName } from '../../../protocols/shared/error
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { callCell } from '../../mesh/calls/index.ts'
+import { isOutOfMesh } from '../../mesh/cell/index.ts'
 import { hasLeftMesh } from '../../mesh/membership/index.ts'
 import {
   follows,
@@ -273,16 +274,24 @@ export class Resolver {
       : pageOf(proved, paging)
   }
 
-  /** Nobody can prove the name of a cell that has left, but this cell may have kept or followed it. */
+  /** Nobody proves a name once its cell or this one has left, but this cell may have kept or followed it. */
   async #lastOfLeft({ text, stale, caller, signal }: Question): Promise<Resolved | undefined> {
     const [cell, name, ...below] = segmentsOf(text)
-    if (!hasLeftMesh(this.#node, cell)) return undefined
+    const isOutside = this.#proofs.isCell(cell) && isOutOfMesh(this.#node)
+    if (!isOutside && !hasLeftMesh(this.#node, cell)) return undefined
     demandToRead(caller, 'foreign', `${cell}/${name}`)
     const held = this.#node.cellState && follows.get(this.#node.cellState.tree, `${cell}/${name}`)?.held
     const cid = (await this.#lastKept(`@${cell}/${name}`, signal))?.path ?? held
-    if (cid === undefined) return undefined
+    const who = isOutside ? `this cell, ${this.#cell},` : `the cell ${cell}`
+    const message = `${who} has left the mesh, so ${name} gets no new versions`
+    if (cid === undefined) {
+      if (!isOutside) return undefined
+      throw new CodedError('E_NAME_UNPROVEN', message, {
+        hint: `this node knows no kept version of it; if \`kairos pin ls\` lists one, \`kairos name set ${name} CID\` continues it under a name of this cell. \`kairos doctor\` says how to return`,
+      })
+    }
     if (stale) return { path: [cid, ...below].join('/'), kind: 'foreign' }
-    throw new CodedError('E_NAME_UNPROVEN', `the cell ${cell} has left the mesh, so ${name} gets no new versions`, {
+    throw new CodedError('E_NAME_UNPROVEN', message, {
       hint: `--stale reads the last version that this cell has, and \`kairos name set ${name} ${cid}\` continues it under a name of this cell`,
     })
   }

@@ -29,6 +29,7 @@ const LONGEST_READYING_S = 60
 /** An inviter proposes a newcomer within this time, unless a person has to type the motion. */
 const LONGEST_MOVING_S = 15
 const POLL_MS = 200
+export const LEFT_MESH = 'its cell has left the mesh'
 
 export interface Running {
   /** `elsewhere` is a terminal, or a supervisor that Kairos does not know. */
@@ -177,7 +178,7 @@ async function awaitApi(io: Io, place: Place, running: Running, hasEnded: () => 
  */
 export async function awaitReady(
   io: Io,
-  loadStatus: () => Promise<Pick<StatusDocument, 'reasons' | 'waiting'>>,
+  loadStatus: () => Promise<Pick<StatusDocument, 'reasons' | 'waiting' | 'hasLeftMesh'>>,
 ): Promise<{ reasons: string[]; admission: Finding | undefined }> {
   const late = AbortSignal.timeout(LONGEST_READYING_S * 1000)
   let [status, unmoved] = [await loadStatus(), undefined as AbortSignal | undefined]
@@ -185,6 +186,8 @@ export async function awaitReady(
   const findAdmission = () =>
     status.reasons.length === 1 ? status.waiting?.find(({ check }) => check === 'admission') : undefined
   function isOver(): boolean {
+    // The others refuse a cell that has left, so no peer will come.
+    if (status.hasLeftMesh) return true
     // A restored operator waits for people too.
     if (status.waiting?.some(({ check }) => check === 'recovery')) return true
     const admission = findAdmission()
@@ -206,5 +209,6 @@ export async function awaitReady(
       findAdmission() ? 'the admission' : `the node to be ready (${status.reasons.join('; ')})`,
       awaitChange(),
     )
+  if (status.hasLeftMesh) return { reasons: [LEFT_MESH], admission: undefined }
   return { reasons: status.reasons, admission: findAdmission() }
 }

@@ -2,7 +2,7 @@ import type { Role } from '../../../protocols/admission/index.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { Scope } from '../../mesh/network/index.ts'
 import { describeWaiting } from '../status/index.ts'
-import type { Running } from './bring-up.ts'
+import { LEFT_MESH, type Running } from './bring-up.ts'
 
 /** What `kairos up --json` prints. */
 export interface UpDocument extends Running {
@@ -47,10 +47,18 @@ export function describeUp(document: UpDocument, advice: readonly string[], prog
     joined: `Joined the mesh "${meshName}" as ${name}, ${node}.`,
     existing: `This machine is already in the mesh "${meshName}" as ${name}, ${node}.`,
   }[outcome]
+  const runsHow = `The node ${wasRunning ? 'already runs' : 'runs'} ${RUNS[runs]}.`
+  if (reasons.includes(LEFT_MESH))
+    return [
+      `The cell ${document.cell} has left the mesh "${meshName}", so ${name} has only what this cell stores.`,
+      runsHow,
+      ...advice,
+      'Copy what you need, and then run `kairos stop`. `kairos doctor` says how to return.',
+    ]
   const isReachNews = outcome === 'created' || (outcome === 'existing' && role === 'full')
   return [
     done,
-    `The node ${wasRunning ? 'already runs' : 'runs'} ${RUNS[runs]}.`,
+    runsHow,
     ...(isReachNews && scope !== null ? [REACH[scope]] : []),
     ...advice,
     ...(ready

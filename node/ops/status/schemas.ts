@@ -25,6 +25,7 @@ export const statusDocument = nodeDocument
       .literal(true)
       .exactOptional()
       .describe('The node is not ready, and a peer says that it was removed or has left'),
+    hasLeftMesh: z.literal(true).exactOptional().describe('The cell of the node has left the mesh, or was voted out'),
     peers: z.object({ connected: count, known: count }),
     network: reachSummary,
     operators: z.object({ total: count, toleratedFaults: count }),

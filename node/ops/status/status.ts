@@ -1,7 +1,7 @@
 import { stripRefusalMark } from '../../../protocols/admission/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { version, PROTOCOL_VERSION } from '../../base/host/version.ts'
-import { cellReasons, cellSummaries, namesOf } from '../../mesh/cell/index.ts'
+import { cellReasons, cellSummaries, isOutOfMesh, namesOf } from '../../mesh/cell/index.ts'
 import { chainReasons } from '../../mesh/chain/index.ts'
 import type { CoherenceValue, SyncOverview } from '../../sensing/coherence/index.ts'
 import type { Parts } from '../../base/host/node-context.ts'
@@ -45,6 +45,7 @@ export async function statusOf(parts: Parts, features: Features, uptimeSeconds: 
     ready,
     reasons,
     ...(!ready && isRemoved(parts) && { isRemoved: true as const }),
+    ...(isOutOfMesh(parts) && { hasLeftMesh: true as const }),
     peers: network.peerCounts(),
     network: network.reachSummary(),
     operators: { total: chain.operators, toleratedFaults: chain.toleratedFaults },
@@ -103,7 +104,7 @@ function isRemoved({ refusals }: Parts): boolean {
 
 function needsRecovery(parts: Parts, chainProblem = ''): boolean {
   // A node that was removed sees no quorum either, although no machine is lost.
-  if (isRemoved(parts)) return false
+  if (isRemoved(parts) || isOutOfMesh(parts)) return false
   const { cell } = parts
   const hasNoQuorum = cell !== undefined && !cell.status.hasQuorum && cell.status.absent.length > 0
   return hasNoQuorum || /^E_(MESH_NO_QUORUM|MESH_HALTED|CHAIN_RECOVERED)$/.test(chainProblem)

@@ -2,6 +2,7 @@ import { hasSensors, hasSite, sourceOf } from '../../../consensus/chain/headline
 import { isQuorum, totalPower } from '../../../consensus/chain/validators.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
+import { isOutOfMesh } from '../../mesh/cell/index.ts'
 import { describeTGlobal } from '../../mesh/chain/index.ts'
 import { clocks } from '../clocks/index.ts'
 import { magnitude } from '../phase/index.ts'
@@ -65,6 +66,8 @@ export class Headline {
     const validators = chain.state.validators.map((one) => ({ ...one, peerId: peerIdOf(one.key) }))
     const others = validators.filter(({ peerId }) => peerId !== membership.self.peerId)
     if (others.length === 0) return undefined
+    // The validators refuse a cell that has left, so it cannot tell whether any of them is absent.
+    if (isOutOfMesh(this.#node)) return []
     const unconnected = others.filter(({ peerId }) => network.status(peerId) === undefined)
     const total = totalPower(validators)
     const isEnough = (without: typeof others): boolean =>

@@ -2,6 +2,7 @@
 import { command, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { isOutOfMesh } from '../../../mesh/cell/index.ts'
 import { fullNodesOf, hasLeftMesh } from '../../../mesh/membership/index.ts'
 import { UNANSWERED } from '../sync/causes.ts'
 import type { DirectStatus, SyncStatus } from '../sync/ports.ts'
@@ -41,6 +42,12 @@ export function homeTroubleOf(node: NodeContext, { record: { id, cell }, rivalHo
     return {
       message: `an owner has moved it to the cell ${rival}, but without a change of access that this device has seen`,
       remedy: suggest`if you trust that move, have an owner there repeat any unshare; then run ${command('folder rm', [id.slice(0, 12)], { if: 'chosen' })} and \`kairos folder join ${id.slice(0, 12)} DIRECTORY --cell ${rival}\` here, which keeps your files`,
+    }
+  const own = node.membership.self.cell
+  if (cell !== own && isOutOfMesh(node))
+    return {
+      message: `this cell, ${own}, has left the mesh, so the folder no longer syncs with its home cell ${cell}`,
+      remedy: adviceOnNewFolder(id),
     }
   if (hasLeftMesh(node, cell))
     return { message: `its home cell ${cell} has left the mesh`, remedy: adviceOnLeftHome(id) }

@@ -43,6 +43,19 @@ export function hasLostSeat({
   return membership.recall(issuer)?.cell === self.cell || membership.verifier.isKnownAsLeft(issuer, self.cell)
 }
 
+/**
+ * A node's own chain does not always show that its cell has left, but the others say so when they refuse it. That is
+ * only a peer's word, so use this for messages, and `hasLostSeat` for decisions.
+ */
+export function isOutOfMesh(
+  node: Pick<NodeContext, 'chain' | 'cellState' | 'membership' | 'network' | 'refusals'>,
+): boolean {
+  if (hasLostSeat(node)) return true
+  if (!node.refusals.ofThisNode().some(({ code }) => code === 'E_OPERATOR_LEFT')) return false
+  const isSeated = findOperator(node.chain.state, node.membership.self.cell) !== undefined
+  return !isSeated || node.network.libp2p.getPeers().length === 0
+}
+
 /** Whether this full node is the first of a cell whose operator the validators have not admitted yet. */
 export function isNewcomer(node: Pick<NodeContext, 'cell' | 'chain' | 'cellState' | 'membership'>): boolean {
   if (node.cell?.status.problem?.details?.kind !== 'not-admitted' || hasLostSeat(node)) return false
@@ -112,11 +125,11 @@ async function propose(node: NodeContext): Promise<OperatorExitRow> {
 
 export function checkSeats(node: NodeContext): Finding[] {
   const { self } = node.membership
-  if (!hasLostSeat(node)) return []
+  if (!isOutOfMesh(node)) return []
   const member = self.role === 'full' ? self.peerId : 'PEER'
   const terms = ['--cell', self.cell, '--weight', '1', '--member', member]
   const motion = command('validator move operator', terms, { on: 'cells' })
-  const message = `the cell ${self.cell} has lost its seat: it is no longer an operator, so its votes and reports do not count`
+  const message = `the cell ${self.cell} has left the mesh: it has lost its seat and is no longer an operator, so its votes and reports do not count`
   return [
     bad('chain seat', message, suggest`stop its nodes if it has left; to return, ask an operator to run ${motion}`),
   ]
