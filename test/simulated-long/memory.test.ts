@@ -22,7 +22,7 @@ describe('memory over a cell’s life', function () {
     const [ofSite, first] = [await snapshot('site', 'sensor'), await snapshot('one', 'first')]
     await did('one', 'journal renew --yes')
     await recalls('site', first, 'one')
-    await says('one', 'journal ls --peer site --json', /sensor/)
+    await says('one', 'journal ls --peer site --json', new RegExp(ofSite.cid))
     await mesh().end('site')
     const taken = [first]
     for (const [old, next] of [

@@ -73,7 +73,7 @@ describe('the clocks of a household', function () {
     mesh.setClock('desk', 4000)
     await mesh.shows('nas', ONE_MISSING, /^desk +0\.00 +\+4\.0 s +out of step: set its clock/m, /^nas +1\.00/m)
     expect(await mesh.did('nas', 'epoch', 'show')).to.match(/^desk +0\.00 +out of step$/m)
-    expect(await mesh.did('nas', 'memory', 'snapshot')).to.match(
+    expect(await mesh.did('nas', 'memory', 'snapshot', '-l')).to.match(
       /0\.67 of the clocks.*desk is out of step[^]*kairos epoch show \d+/,
     )
     expect(await mesh.did('nas', 'journal', 'ls', '--from', '5m', '--kind', 'event', '--json')).to.include('"clocks"')

@@ -17,7 +17,7 @@ describe('memory', function () {
     await did('one', 'backup --no-content -o ./backup')
     for (const generation of [1, 2]) {
       taken.push(await snapshot('one', `lost-${generation}`))
-      await says('notary', 'journal ls --peer one --json', new RegExp(`lost-${generation}`))
+      await says('notary', 'journal ls --peer one --json', new RegExp(taken.at(-1).cid))
       await mesh().end('one')
       await rm(mesh().stage.path('one'), { recursive: true })
       await did('one', 'restore ./backup')
@@ -26,7 +26,12 @@ describe('memory', function () {
       await says('notary', 'witness ls --json', new RegExp(`/${generation}"`))
       for (const one of taken) for (const node of ['one', 'notary']) await recalls(node, one, 'one')
     }
-    await says('one', 'journal ls --from 1d --limit 1000 --json', /"before".*lost-1.*lost-2/s)
+    await says(
+      'one',
+      'journal ls --from 1d --limit 1000 --json',
+      new RegExp(taken.map(({ cid }) => cid).join('.*'), 's'),
+    )
+    await says('one', 'memory ls --all', /before.*lost-1.*lost-2/s)
     await mesh().end('notary')
     for (const { time, note } of taken) {
       await did('one', `journal prove ${time} -o ./${note}`)
@@ -39,7 +44,7 @@ describe('memory', function () {
     await mesh().join('old', 'one', '--role', 'light', '--allow', 'all')
     const taken = await snapshot('old', 'meter')
     await says('one', 'witness ls', /^old .*whole/m)
-    await says('one', 'journal ls --peer old --json', /meter/)
+    await says('one', 'journal ls --peer old --json', new RegExp(taken.cid))
     await mesh().end('old')
     await did('one', 'member rm old --lost')
     await mesh().join('site', 'one', '--role', 'light', '--allow', 'all')
@@ -56,9 +61,9 @@ describe('memory', function () {
     await recalls('next', taken)
     await recalls('site', taken, 'old')
     await did('next', `journal prove ${taken.time} -o ./proof`)
-    await says('next', 'journal ls --from 1d --limit 1000', /\* .*meter/)
+    await says('next', 'journal ls --from 1d --limit 1000', /\* .*snapshot/)
     assert.equal(
-      (await did('site', 'journal ls --from 1d --limit 1000 --peer old --json')).match(/"note":"meter"/g).length,
+      (await did('site', 'journal ls --from 1d --limit 1000 --peer old --json')).match(/"type":"snapshot"/g).length,
       1,
     )
     await did('next', 'coherence history --from 1d')
@@ -118,7 +123,7 @@ describe('memory', function () {
     await mesh().join('site', 'alpha', '--role', 'light', '--allow', 'all')
     const ofSite = await snapshot('site', 'hall')
     await says('alpha', 'witness ls', /^site .*whole/m)
-    await says('alpha', 'journal ls --peer site --json', /hall/)
+    await says('alpha', 'journal ls --peer site --json', new RegExp(ofSite.cid))
     await says('alpha', `pin status ${ofSite.cid} --json`, /"pinned": ?1/)
     await mesh().end('site')
     // The first stretches are older than the key.

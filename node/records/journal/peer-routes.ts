@@ -117,7 +117,7 @@ export const forgetRemarks = definePeerRoute({
   from: 'full nodes of the cell',
   needToAnswer: 'everybody',
   isRepeatable: true,
-  summary: 'Erases the notes and records of those memories of this node that its cell has forgotten.',
+  summary: 'Erases the notes and records of those memories on this node that its cell has forgotten.',
   params: keys,
   answers: { document: z.null() },
 })

@@ -408,7 +408,7 @@ export class RunningJournal {
       keptFrom: this.#keptFrom,
       nameOf: (peerId) => this.#nameOf(peerId),
       say: (said) => this.#journal.say(said),
-      onChecked: copies === 'cell' ? (peer, origin) => this.#gather(peer, origin) : undefined,
+      onChecked: (peer, origin) => this.#gather(peer, origin),
       judge,
       log: log.forComponent('kairos:witness'),
     })
@@ -416,7 +416,9 @@ export class RunningJournal {
   }
 
   #gather(peer: PeerId, origin: string): void {
-    this.exchange.gather(peer, origin, this.#trimmedAt)
+    const { membership } = this.#node
+    if (!isOfCell(membership, peer, MEMBERS)) return
+    if (membership.self.role === 'full') this.exchange.gather(peer, origin, this.#trimmedAt)
     const copy = this.#copies?.copyOf(`${peer}`)
     if (copy !== undefined) this.remarks.follow(peer, { origin, store: copy.store })
   }

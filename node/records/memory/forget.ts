@@ -39,7 +39,10 @@ export async function forget(
     ...(sharedNote ? (['block'] as const) : []),
   ]
   const waiting = roster
-    .filter(({ peerId, role }) => (role === 'full' || peerId === writer) && peerId !== node.membership.self.peerId)
+    .filter(
+      ({ peerId, role }) =>
+        (role === 'full' || role === 'witness' || peerId === writer) && peerId !== node.membership.self.peerId,
+    )
     .filter(({ peerId }) => isAway(node, peerId))
   const document = { cid, time: new Date(time).toISOString(), kept, waiting: waiting.map(({ name }) => name) }
   if (isDryRun) return document

@@ -6,7 +6,7 @@ const TONE = { KAIROS_MASTER_TAU_MAX: '2' }
 
 describe('a site that hears a tone, stops, and starts again with noise', () => {
   let mesh: Operators
-  const remembered = () => mesh.stage.did('watcher', ['memory', new Date().toISOString()])
+  const remembered = () => mesh.stage.did('watcher', ['memory', '-l', new Date().toISOString()])
 
   before(async function () {
     this.timeout(2 * LONGEST_START_MS)

@@ -49,9 +49,10 @@ describe('finding and forgetting memories', () => {
     await mesh().found('one')
     await addVoter('two', 'one')
     await addVoter('three', 'one')
+    await mesh().join('notary', 'one', '--role', 'witness')
     await mesh().join('phone', 'one', '--role', 'light')
     const [taken] = [await snapshot('phone', secret), await snapshot('phone', other)]
-    for (const node of ['one', 'two', 'three', 'phone']) await has(node, secret)
+    for (const node of ['one', 'two', 'three', 'notary', 'phone']) await has(node, secret)
     const token = (await did('one', 'token create t --allow journal.write --allow pin.write -q')).trim()
     assert.match((await ran('one', `memory rm ${taken.cid} --yes --token ${token}`)).stderr, /E_FORBIDDEN/)
     assert.notEqual((await ran('one', `memory rm ${taken.cid}`)).code, 0)
@@ -61,7 +62,7 @@ describe('finding and forgetting memories', () => {
     await Promise.all(['three', 'phone'].map((node) => mesh().end(node)))
     await mesh().succeeds('one', 'memory', 'rm', taken.cid, '--yes')
     assert.deepEqual(await filesWith('one', secret), [])
-    await lacks('two', secret)
+    for (const node of ['two', 'notary']) await lacks(node, secret)
     assert.doesNotMatch(await did('one', 'pin ls --metadata kind=memory --json'), new RegExp(taken.cid))
     for (const node of ['three', 'phone']) {
       await mesh().run(node)

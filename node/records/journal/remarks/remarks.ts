@@ -1,8 +1,8 @@
 /**
- * The texts of memories follow their journals to the full nodes of the cell, and go when the cell forgets them.
+ * The texts of memories follow their journals to the full nodes and witnesses of the cell, and go when the cell forgets them.
  *
  * - A node stores only a text whose hash stands in a journal that it keeps, so texts cannot outgrow the journals.
- * - A full node learns from the agreed state what is forgotten. It tells the other roles, which have only their own texts.
+ * - A full node learns from the agreed state what is forgotten. It tells its witnesses, and the writers of other roles.
  */
 import type { PeerId } from '@libp2p/interface'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
@@ -29,6 +29,8 @@ const RETRY_MS = 60_000
 /** The place up to which a journal has been searched is not worth a write for fewer entries. */
 const NOTED_ENTRIES = 4096
 const ASKED_FOR_READER = 3
+/** The roles that keep the texts of their whole cell. */
+const KEEPERS = ['full', 'witness'] as const
 
 /** What is known of a memory's text: the text, that it is forgotten, or nothing. */
 export type Found = SaltedRemark | 'forgotten' | undefined
@@ -42,10 +44,10 @@ export function serveRemarks({ membership }: NodeContext, remarks: () => Remarks
     }),
     servePeer(forgetRemarks, async ({ params: { keys } }) => {
       const { peerId, role } = membership.self
-      if (role === 'full' || keys.some((key) => writerIn(key) !== peerId))
+      if (role === 'full' || (role !== 'witness' && keys.some((key) => writerIn(key) !== peerId)))
         throw new CodedError(
           'E_JOURNAL_STRANGER',
-          'a node is told to erase only its own memories, and a full node none',
+          'a node is told to erase only the memories that it keeps, and a full node none',
         )
       await remarks().store.forget(keys)
       return null
@@ -88,22 +90,22 @@ export class Remarks {
     return this.#turns.idle()
   }
 
-  /** Erases texts here, and on those of their writers that are connected. */
+  /** Erases texts here, and on their writers and the witnesses, where those are connected. */
   async erase(keys: readonly string[]): Promise<void> {
     await this.store.forget(keys)
-    for (const writer of new Set(keys.map(writerIn))) {
-      this.#told.delete(writer)
+    this.#told.clear()
+    for (const writer of new Set([...keys.map(writerIn), ...this.#listConnected('witness')])) {
       if (this.#isConnected(writer)) this.#inBackground(writer, () => this.tell(writer))
     }
   }
 
-  /** Has a node without the agreed state erase its own texts that the cell has forgotten. */
+  /** Has a node without the agreed state erase those of its texts that the cell has forgotten. */
   async tell(writer: string): Promise<void> {
     const { cellState, membership } = this.#node
-    if (this.#told.has(writer) || cellState === undefined || (membership.member(writer)?.role ?? 'full') === 'full')
-      return
+    const role = membership.member(writer)?.role ?? 'full'
+    if (this.#told.has(writer) || cellState === undefined || role === 'full') return
     const { tree } = cellState
-    const all = [...forgotten.keys(tree, `${writer}/`)]
+    const all = [...forgotten.keys(tree, role === 'witness' ? '' : `${writer}/`)]
     for (let at = 0; at < all.length; at += MAX_REMARKS)
       await callNode(
         this.#node,
@@ -153,11 +155,11 @@ export class Remarks {
     this.#searched.set(origin, { size, noted: isDue ? size : noted })
   }
 
-  /** Copies the missing texts that a peer has. Only a full node has those of others. */
+  /** Copies the missing texts that a peer has. Only a full node or a witness has those of others. */
   async fetchFrom(peer: PeerId): Promise<void> {
     this.#askedAt.set(`${peer}`, performance.now())
-    const isFull = isOfCell(this.#node.membership, peer, ['full'])
-    const wanted = await Array.fromAsync(this.store.wanted(isFull ? '' : `${peer}/`))
+    const isKeeper = isOfCell(this.#node.membership, peer, [...KEEPERS])
+    const wanted = await Array.fromAsync(this.store.wanted(isKeeper ? '' : `${peer}/`))
     for (let at = 0; at < wanted.length; at += MAX_REMARKS) {
       const some = wanted.slice(at, at + MAX_REMARKS)
       const found = await this.#ask(`${peer}`, some, this.#stopped)
@@ -167,17 +169,17 @@ export class Remarks {
     }
   }
 
-  /** Finds texts here, and else at their writer and at the full nodes. What peers give is not stored. */
+  /** Finds texts here, and else at the full nodes, the witnesses and their writer. What peers give is not stored. */
   async find(memories: readonly (readonly [key: string, remark: Remark])[], signal: AbortSignal): Promise<Found[]> {
-    const { cellState, membership, network } = this.#node
+    const { cellState, membership } = this.#node
     const found = await Promise.all(memories.map(([key, { hash }]) => this.#own(key, hash)))
     for (const [writer, places] of Map.groupBy(memories.keys(), (at) => writerIn(memories[at]![0]))) {
       // Without the agreed state, a node cannot know which memories of others are forgotten.
       const isOpen = (at: number): boolean =>
         found[at] === undefined &&
         (memories[at]![1].hash !== undefined || (!cellState && writer !== membership.self.peerId))
-      const full = network.libp2p.getPeers().filter((peer) => isOfCell(membership, peer, ['full']))
-      const peers = [...full.slice(0, ASKED_FOR_READER).map(String), ...(this.#isConnected(writer) ? [writer] : [])]
+      const keepers = KEEPERS.flatMap((role) => this.#listConnected(role).slice(0, ASKED_FOR_READER))
+      const peers = [...keepers, ...(this.#isConnected(writer) ? [writer] : [])]
       for (const peer of new Set(peers))
         for (const open = places.filter(isOpen); open.length > 0;) {
           const some = open.splice(0, MAX_REMARKS)
@@ -224,6 +226,14 @@ export class Remarks {
       const answer = answers[at] ?? undefined
       return answer === 'forgotten' ? answer : checked(answer, hash)
     })
+  }
+
+  #listConnected(role: (typeof KEEPERS)[number]): string[] {
+    const { membership, network } = this.#node
+    return network.libp2p
+      .getPeers()
+      .filter((peer) => isOfCell(membership, peer, [role]))
+      .map(String)
   }
 
   #isConnected(peerId: string): boolean {
