@@ -11,9 +11,10 @@ describe('memory and Kubo', () => {
     await mesh().succeeds('one', 'pin', 'ls')
     const taken = await snapshot('one', 'confidential')
     const [root] = (await json('one', 'memory keep --key-file ./key')).roots
+    const [texts] = (await json('one', 'pin ls --metadata kind=memory --metadata part=remarks')).pins
     const kubo = await startKubo(mesh().stage.path('kubo'))
     try {
-      for (const { cid } of [taken, root]) {
+      for (const { cid } of [taken, root, texts]) {
         await did('one', `get ${cid} --car -o ./${cid}`)
         assert.match(await kubo.ipfs('dag', 'import', mesh().stage.path(cid)), /success/)
       }
@@ -24,8 +25,12 @@ describe('memory and Kubo', () => {
         (await get(`${stretch}/phases`)).findLast(({ t }) => t === phase.t),
         phase,
       )
-      const input = Buffer.from((await get(`${stretch}/rest/0`))['/'].bytes, 'base64')
-      assert.match(String(execFileSync('age', ['-d', '-i', mesh().stage.path('key')], { input })), /confidential/)
+      const open = async (path: string) => {
+        const input = Buffer.from((await get(path))['/'].bytes, 'base64')
+        return String(execFileSync('age', ['-d', '-i', mesh().stage.path('key')], { input }))
+      }
+      assert.match(await open(`${stretch}/rest/0`), /snapshot/)
+      assert.match(await open(`${texts.cid}/texts`), /confidential/)
     } finally {
       await kubo.stop()
     }

@@ -122,6 +122,7 @@ describe('memory', function () {
     const taken = await snapshot('alpha', 'meter')
     await mesh().join('site', 'alpha', '--role', 'light', '--allow', 'all')
     const ofSite = await snapshot('site', 'hall')
+    const regret = await snapshot('alpha', 'regret')
     await says('alpha', 'witness ls', /^site .*whole/m)
     await says('alpha', 'journal ls --peer site --json', new RegExp(ofSite.cid))
     await says('alpha', `pin status ${ofSite.cid} --json`, /"pinned": ?1/)
@@ -138,6 +139,7 @@ describe('memory', function () {
       await did('alpha', `name set day-${step} ${taken.cid}`)
       await did('alpha', 'task run seal-memory')
     }
+    await did('alpha', `memory rm ${regret.cid} --yes`)
     const { roots } = await json('alpha', 'memory seal')
     assert.ok(roots.length < 6 && roots.every(({ heldAt }) => heldAt[0] === 'beta'), JSON.stringify(roots))
     await mesh().end('alpha')
@@ -151,6 +153,9 @@ describe('memory', function () {
     const { stdout } = await ran('beta', 'memory recover --key-file ./key --json')
     const { reason, problems, snapshots } = JSON.parse(stdout)
     assert.deepEqual({ reason, problems, snapshots }, { reason: null, problems: [], snapshots: 3 })
+    // The host still has the block from before it was forgotten.
+    for (const node of ['rescue', 'beta'])
+      assert.doesNotMatch((await ran(node, `memory ${regret.time} --peer alpha`)).stdout, /regret/)
     for (const { cid } of [taken, ofSite])
       assert.match(await did('beta', 'pin ls'), new RegExp(`${cid} +kairos-memory:snapshot`))
     assert.equal((await json('beta', `memory ${roots[0].cid}`)).verified, 'all')

@@ -192,7 +192,7 @@ describe('content beside other operators', function () {
     await write('One.')
     await refused('third', await cidOf('add', file))
     const second = await update('Two.')
-    await refused('third', second)
+    expect((await mesh.kairos('third', 'glyph', 'show', second)).stderr).to.include('must be shared')
     const gather = ['practice', 'gather', 'evening', '--at', '1h', '--for', '10m']
     expect((await mesh.kairos('desk', ...gather)).stderr).to.include('--share')
     expect(await isShared()).to.equal(false)
@@ -200,6 +200,8 @@ describe('content beside other operators', function () {
     expect(await mesh.did('third', 'glyph', 'show', second)).to.include('Two.')
     expect(await mesh.did('third', 'glyph', 'show', await update('Three.'))).to.include('Three.')
     const fourth = await update('Four.')
+    await mesh.join('phone', 'desk', '--role', 'light')
+    expect((await mesh.kairos('phone', 'glyph', 'share', fourth, 'none')).stderr).to.include('E_FORBIDDEN')
     await mesh.did('desk', 'glyph', 'share', 'evening', 'none')
     await refused('third', fourth)
     await cidOf('add', file)

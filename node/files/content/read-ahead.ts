@@ -16,6 +16,8 @@ export class ReadAhead implements Disposable {
   #averageBytes = MAX_BLOCK_BYTES / 2
   #heldBytes = 0
   #pausedAtMs = Infinity
+  /** After a drop, only a consumer that keeps up earns blocks again, or a slow one would fetch each block many times. */
+  #earnedBlocks = Infinity
 
   /** @param drop - forgets all blocks that were fetched ahead, so that they are fetched again when they are due */
   constructor(drop: () => void) {
@@ -31,7 +33,8 @@ export class ReadAhead implements Disposable {
       Math.max(READ_AHEAD_BYTES / this.#averageBytes, MIN_READ_AHEAD_BLOCKS),
       MAX_READ_AHEAD_BLOCKS,
     )
-    return Math.max(1, Math.floor(Math.min(alone, BUDGET_BYTES / readers.size / this.#averageBytes)))
+    const share = Math.max(1, Math.floor(Math.min(alone, BUDGET_BYTES / readers.size / this.#averageBytes)))
+    return Math.min(share, this.#earnedBlocks)
   }
 
   /** Counts a block that has arrived and waits for its turn. */
@@ -52,6 +55,7 @@ export class ReadAhead implements Disposable {
   }
 
   resume(): void {
+    if (performance.now() - this.#pausedAtMs < PAUSED_MS.whenShort) this.#earnedBlocks++
     this.#pausedAtMs = Infinity
     readers.add(this)
   }
@@ -61,6 +65,7 @@ export class ReadAhead implements Disposable {
     readers.delete(this)
     heldBytes -= this.#heldBytes
     this.#heldBytes = 0
+    this.#earnedBlocks = 0
   }
 
   static #sweep(): void {

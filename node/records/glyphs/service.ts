@@ -13,6 +13,7 @@ import {
   waitForCopy,
   type PinDocument,
 } from '../../files/pins/index.ts'
+import { requireRight } from '../../base/host/member-limit.ts'
 import { serve } from '../../base/http/serve.ts'
 import { folded, wordsOf } from '../../base/text/words.ts'
 import { blockOf, checkIsGlyph, glyphIn, guidanceIn, isSigned, signed } from './block.ts'
@@ -87,7 +88,7 @@ export class Glyphs {
 
   #block(cid: CID, signal: AbortSignal): Promise<Uint8Array> {
     checkIsGlyph(cid)
-    return this.#node.content.fetching()(cid, signal)
+    return this.#node.content.fetching({ isImpatient: true })(cid, signal)
   }
 
   async add(draft: GlyphDraft, share: GlyphAudience | undefined, signal: AbortSignal): Promise<GlyphDocument> {
@@ -99,7 +100,12 @@ export class Glyphs {
     const before = await this.#node.operations.pins
       .get(`${(await blockOf(glyph)).cid}`, signal)
       .catch((error: unknown) => (codeOf(error) === 'E_PIN_UNKNOWN' ? undefined : Promise.reject(error)))
+    const { membership } = this.#node
     const isShared = share === undefined ? isSharedIn(before) : share === 'mesh'
+    // The pin of a limited node is that node's own claim, which has no say in who reads a glyph.
+    if (share === 'mesh' || isShared !== isSharedIn(before))
+      for (const right of ['glyph.write', 'pin.write'])
+        requireRight(membership.limitOf(membership.self.peerId), [right])
     return this.#keep(glyph, isShared, signal, async (cid) => {
       await this.#pin(cid, glyph, { others: before?.metadata ?? {}, isShared }, signal)
       const reason = await waitForCopy(this.#node.operations.pins, cid, signal)

@@ -16,8 +16,8 @@ export interface Journals {
   /** Yields the texts of memories that this node has. */
   listRemarks(): AsyncIterable<KeptRemark>
   keepRemarks(remarks: readonly KeptRemark[]): Promise<void>
-  /** Resolves when a memory that the cell has forgotten is erased here, and at its writer if that can be reached. */
-  erase(key: string): Promise<void>
+  /** Resolves when memories that the cell has forgotten are erased here, and at their writers that can be reached. */
+  erase(keys: readonly string[]): Promise<void>
   /** Lists the journals of other nodes that this node follows. */
   listFollowed(): WitnessRow[]
   /** Lists the snapshots that a node took between two times, in Unix ms. */

@@ -141,9 +141,9 @@ function provide(node: NodeContext, running: RunningJournal): Omit<Journals, 'fi
   return {
     listRemarks: () => running.remarks.store.all(),
     keepRemarks: (remarks) => running.remarks.store.put(remarks),
-    async erase(key) {
-      await running.remarks.erase([key])
-      await running.remarks.tell(writerIn(key)).catch(() => undefined)
+    async erase(keys) {
+      await running.remarks.erase(keys)
+      for (const writer of new Set(keys.map(writerIn))) await running.remarks.tell(writer).catch(() => undefined)
     },
     listFollowed: () => running.listFollowed(),
     listParts: () => running.past.listParts(),
@@ -223,6 +223,7 @@ function serveSnapshots(node: NodeContext, route: typeof routes, ask: () => Prom
   return serve(route.listSnapshots, async ({ params: { since, until, ...given }, caller, signal }) => {
     const { timeOf } = await import('../../base/cli/time-argument.ts')
     const params = { ...given, ...(since && { from: timeOf(since) }), ...(until && { to: timeOf(until) }) }
+    if (params.from > (params.to ?? Infinity)) throw new CodedError('E_PARAMETER', 'the range ends before it begins')
     if (params.all && params.peer !== undefined) throw new CodedError('E_PARAMETER', 'give either peer or all')
     // Only a full node has the journals of its whole cell.
     if (params.all && node.cellState === undefined)

@@ -53,7 +53,7 @@ export const register: Register = (program, io) => {
     .option('--share-note', 'also put the note into the snapshot’s block, which any member can fetch')
     .action(async (flags: { note?: string; shareNote?: true }) => {
       const document = await createClient(io).ask(takeSnapshot, flags)
-      await io.document(document, () => formatState(document, io.isLong === true))
+      await io.document(document, () => (io.flags.quiet && document.cid) || formatState(document, io.isLong === true))
     })
   longFlag(snapshot, io, ALL_VALUES)
   examples(snapshot, 'kairos memory snapshot --note "before the new meter"')

@@ -48,7 +48,7 @@ export async function forget(
   if (isDryRun) return document
   const key = memoryKeyOf(writer, time, index)
   await execute(cell, memoryForget, { key })
-  await journals.erase(key)
+  await journals.erase([key])
   if (isMemoryPin(pinOf(cell.tree, cid))) await node.operations.pins.remove(cid, signal).catch(ignoreUnpinned)
   await sealRemarks(node, { addsNew: false }, signal)
   return document

@@ -1,20 +1,20 @@
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { cidOf } from '../../../consensus/chain/index.ts'
-import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { execute, pinOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import type { Handler } from '../../base/http/serve.ts'
-import { parseIdentities } from '../../files/folders/index.ts'
+import { parseIdentities, type Identity } from '../../files/folders/index.ts'
 import { holds } from '../../files/hosting/index.ts'
 import { claimsOn } from '../../files/pins/index.ts'
 import { sharedContent } from '../../files/shared-content/index.ts'
 import { callNode } from '../../mesh/calls/index.ts'
 import { fullNodesOf, knownCells } from '../../mesh/membership/index.ts'
-import { findWriter, journal, type KeptRemark } from '../journal/index.ts'
+import { findWriter, journal, forgotten, memoryForget, memoryKeyOf, type SealedRemark } from '../journal/index.ts'
 import { blockCodec, locate, openRoot, proveLocator, type Get, type Listed, type SnapshotBlock } from './format.ts'
 import { findMemory, MAX_KEYS, MAX_OFFERS } from './peer-routes.ts'
 import { findFloor, listDistinct } from './plan.ts'
@@ -32,7 +32,7 @@ import {
   withBlocks,
 } from './roots.ts'
 import type { recoverMemory } from './routes.ts'
-import { openRemarks, sealRemarks } from './sealed-remarks.ts'
+import { listSealedRemarks, openRemarks, sealRemarks, textsIn } from './sealed-remarks.ts'
 
 /** Any full node can offer roots that nobody has, and each costs a search. */
 const MAX_MISSES = 4
@@ -122,7 +122,7 @@ export async function recover(
   const had = new Set(listDistinct(own.filter(isOpen)).map(({ stretch }) => `${stretch}`))
   const [found, lost] = [new Map<string, Listed>(), new Map<string, string>()]
   const [misses, offered, locked] = [new Map<string, number>(), [] as SnapshotBlock[], [] as Listed[]]
-  const remarks: KeptRemark[] = []
+  const remarks: SealedRemark[] = []
   for (const [cid, holders] of offers)
     await withBlocks(node, async (_, lease) => {
       const fetch = createGet(node, holders, signal)
@@ -150,10 +150,10 @@ export async function recover(
       else if (stretches.length > 0) await pinRoot(node, { stretches, keys, level: block.level + 1 }, signal)
     })
   if (found.size + lost.size === 0) throw nothingFound(silent)
-  await node.use(journal).keepRemarks(remarks)
-  if (reason === null) await sealRemarks(node, { addsNew: false, more: remarks }, signal)
+  const gone = await recoverTexts(node, { remarks, given, mayPin: reason === null }, signal)
+  const remembered = offered.filter((one) => !gone.has(memoryKeyOf(findWriter(one), one.phase.t, one.index)))
   const all = [...found.values()]
-  const { snapshots, refusals } = await pinSnapshots(node, reason === null ? offered : [], all, signal)
+  const { snapshots, refusals } = await pinSnapshots(node, reason === null ? remembered : [], all, signal)
   const problems = [...describeLacking(locked, [found, had, lost]), ...lost.values(), ...refusals].slice(0, 100)
   const floor = await predictFloor(node, reason === null, signal)
   const kept = all.filter(({ times }) => times[1] >= floor)
@@ -224,4 +224,22 @@ function nothingFound(silent: readonly string[]): CodedError {
   return new CodedError('E_MEMORY_KEY', 'no cell that answered keeps memory for this key', {
     hint: `check the key, and try the first one if you have several${silent.length === 0 ? '' : `; these cells are away or run an older release: ${silent.join(', ')}`}`,
   })
+}
+
+/** A host may still have the block from before a memory was forgotten. @returns the keys of the forgotten memories */
+async function recoverTexts(
+  node: NodeContext,
+  { remarks, given, mayPin }: { remarks: SealedRemark[]; given: Identity[]; mayPin: boolean },
+  signal: AbortSignal,
+): Promise<Set<string>> {
+  const journals = node.use(journal)
+  if (mayPin) for await (const one of listSealedRemarks(node, signal, given)) remarks.push(...one.remarks)
+  const gone = new Set(remarks.flatMap(([key, text]) => (text === null ? [key] : [])))
+  await journals.erase([...gone])
+  await journals.keepRemarks(textsIn(remarks))
+  if (!mayPin) return gone
+  const cell = node.cellState!
+  for (const key of gone) if (forgotten.get(cell.tree, key) === undefined) await execute(cell, memoryForget, { key })
+  await sealRemarks(node, { addsNew: false, more: remarks, given }, signal)
+  return gone
 }

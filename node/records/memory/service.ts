@@ -19,7 +19,7 @@ import { readContent } from './read.ts'
 import { recover, serveRecovery } from './recover.ts'
 import { isOpen, listParts, listPins, listRoots, readFurtherKeys, readSettings } from './roots.ts'
 import * as route from './routes.ts'
-import { listSealedRemarks } from './sealed-remarks.ts'
+import { listSealedRemarks, textsIn } from './sealed-remarks.ts'
 import { Sealer } from './sealer.ts'
 import { pinSnapshot } from './snapshot.ts'
 
@@ -48,7 +48,7 @@ export function create(node: NodeContext): RunningFeature<PinnedMemory> {
     provides: {
       listParts: async (signal) => listParts(node, (await listRoots(node, signal)).filter(isOpen), signal),
       async *listRemarks(signal) {
-        for await (const { remarks } of listSealedRemarks(node, signal)) yield remarks
+        for await (const { remarks } of listSealedRemarks(node, signal)) yield textsIn(remarks)
       },
       trySeal: (signal) =>
         sealer

@@ -84,7 +84,8 @@ export class JournalSource implements Source {
 
   async #put(group: string, { index, type, time, data }: JournalRow, work: Work): Promise<void> {
     const name = type.replace('/api/v1/', '')
-    const label = oneLine([name, ...valuesIn(data)].join(' '))
+    // A memory can be forgotten, so the index must not have its texts.
+    const label = oneLine([name, ...(type === 'snapshot' ? [] : valuesIn(data))].join(' '))
       .slice(0, MAX_LABEL_CHARS)
       .toWellFormed()
     const facts = { group, path: String(index), time: Date.parse(time), stamp: stampOf(label) }

@@ -12,7 +12,7 @@ import type { DocumentOf, ParamsOf } from '../../../base/http/route.ts'
 import type { Handler } from '../../../base/http/serve.ts'
 import { callNode } from '../../../mesh/calls/index.ts'
 import { readsEntries } from '../head-answer.ts'
-import { listStretches, readStretch, takeJournals } from '../peer-routes.ts'
+import { listStretches, readStretch, readRemarks, takeJournals } from '../peer-routes.ts'
 import { isOfCell } from '../../../mesh/membership/index.ts'
 import { createPart, findWriter, overlaps, type Part } from './parts.ts'
 import type { Past } from './past.ts'
@@ -106,6 +106,8 @@ export class Exchange {
     let failure: unknown = new CodedError('E_PEER_UNREACHABLE', 'no other full node is connected')
     for (const peer of this.#node.network.libp2p.getPeers().filter((one) => this.#isFellow(one))) {
       try {
+        // A node of 0.9.0 refuses this call, and would take the journals without the texts of their memories.
+        if (await this.#past.hasRemarks()) await callNode(this.#node, peer, readRemarks, { keys: [] }, { signal })
         while (!(await callNode(this.#node, peer, takeJournals, {}, { signal }))) continue
         return
       } catch (error) {

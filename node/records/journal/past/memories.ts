@@ -61,7 +61,9 @@ export async function* selectMemories(
       const texts = await findTexts(some.map(({ key, remark }) => [key, remark]))
       for (const [place, { index, phase, remark, origin, cid, cursor, name }] of some.entries()) {
         const found = texts[place]
-        if (found === 'forgotten' || !hasWords(found ?? remark, words)) continue
+        // A memory whose text is missing may have the words.
+        const isMissing = found === undefined && remark.hash !== undefined
+        if (found === 'forgotten' || !(isMissing || hasWords(found ?? remark, words))) continue
         const document = {
           ...documentOf(index, phase, found ?? remark),
           ...(origin && { origin }),

@@ -146,6 +146,11 @@ export class Past {
     })
   }
 
+  async hasRemarks(): Promise<boolean> {
+    for await (const _ of this.#init.remarks.store.all()) return true
+    return false
+  }
+
   /** Copies from a peer the texts of all memories that the journals here name, as far as it has them. */
   async takeRemarks(peer: PeerId): Promise<void> {
     const { node, remarks, listJournals } = this.#init

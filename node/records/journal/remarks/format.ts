@@ -25,4 +25,6 @@ export type KeptRemark = readonly [key: string, remark: SaltedRemark]
 
 export const hashOf = (remark: SaltedRemark): string => hash('sha256', encode(remark))
 
-export const keptRemarks = z.array(z.tuple([memoryKey, saltedRemark]))
+/** Null stands for a memory that is forgotten, so that a recovery does not bring it back from an older block. */
+export const sealedRemarks = z.array(z.tuple([memoryKey, saltedRemark.nullable()]))
+export type SealedRemark = readonly [key: string, remark: SaltedRemark | null]

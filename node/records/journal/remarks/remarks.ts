@@ -83,6 +83,9 @@ export class Remarks {
     }
     const unsubscribe = cellState?.subscribe(onChange, eraseAll)
     this.#stopped.addEventListener('abort', () => unsubscribe?.())
+    // A node that returns may have been restored from a backup.
+    const onGone = ({ detail }: CustomEvent<PeerId>): unknown => this.#told.delete(`${detail}`)
+    this.#node.network.libp2p.addEventListener('peer:disconnect', onGone, { signal: this.#stopped })
     eraseAll()
   }
 
