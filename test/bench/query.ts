@@ -22,6 +22,7 @@ const WHOLE_NODES = 9
 const SIZES = [WHOLE_NODES, 100].filter((size) => size <= Number(process.env['BENCH_NODES'] ?? Infinity))
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 100)
 const COMMANDS = 7
+const JOIN = 'SELECT node, disk FROM status JOIN host USING (node)'
 const PROFILE = ['--profile', 'test', '-q']
 
 /** `query status --all` among 9 and 100 nodes. */
@@ -41,6 +42,8 @@ async function ownFigures(): Promise<Figure[]> {
       await mesh.growTo(size)
       figures.push(...(await askingFigures(mesh, size)))
       figures.push(await timed(`${size} nodes: the command`, COMMANDS, () => mesh.command(size)))
+      figures.push(await timed(`${size} nodes: the topic host`, COMMANDS, () => mesh.command(size, ['host', '--all'])))
+      figures.push(await timed(`${size} nodes: a join in SQL`, COMMANDS, () => mesh.command(size, ['sql', JOIN])))
     }
     return figures
   } finally {
@@ -124,6 +127,7 @@ class Mesh {
     const issuer = await loadNodeKey(this.#stage.path('a', 'node.key'))
     const terms = { mesh: meshIdOf(this.#genesis), issuer: peerIdFromPrivateKey(issuer).toString(), issued: Date.now() }
     const [row] = await eventually('a light node answers', () => this.ask('peer=a1').then((rows) => rows[0] && rows))
+    const [ofHost] = await this.ask('peer=a1', 'host')
     await fewAtOnce(Array.from({ length: size - WHOLE_NODES }), async (_, at) => {
       const privateKey = await generateKeyPair('Ed25519')
       const subject = peerIdFromPrivateKey(privateKey).toString()
@@ -131,12 +135,12 @@ class Mesh {
       const chain = [await issueCertificate(issuer, { ...grant, ...terms })]
       const host = await Host.open({ privateKey, genesis: this.#genesis, chain })
       this.#hosts.push(host)
-      const serve = async function* () {
-        yield row!.data
+      const serve = async function* (what: string) {
+        yield (what === 'host' ? ofHost : row)!.data
       }
       await createQueryHandler({
         libp2p: host.libp2p,
-        topics: ['status'],
+        topics: ['status', 'host'],
         serve,
         log: LOG.forComponent('query'),
       }).start()
@@ -146,15 +150,15 @@ class Mesh {
   }
 
   /** @returns the rows that are no errors */
-  async ask(whom: string): Promise<{ data: unknown }[]> {
+  async ask(whom: string, what = 'status'): Promise<{ data: unknown }[]> {
     const headers = { authorization: `Bearer ${this.#api.token}` }
-    const [response] = await once(get(`${this.#api.url}/api/v1/query?what=status&${whom}`, { headers }), 'response')
+    const [response] = await once(get(`${this.#api.url}/api/v1/query?what=${what}&${whom}`, { headers }), 'response')
     const lines = (await text(response)).trim().split('\n')
     return lines.map((line) => JSON.parse(line)).filter(({ data }) => data !== undefined)
   }
 
-  async command(size: number): Promise<void> {
-    const table = await this.#stage.did('a', ['query', 'status', '--all'], { bin: BIN })
+  async command(size: number, args = ['status', '--all']): Promise<void> {
+    const table = await this.#stage.did('a', ['query', ...args], { bin: BIN })
     if (table.split('\n').length <= size) throw new Error(`not all ${size} nodes are listed:\n${table}`)
   }
 

@@ -99,6 +99,8 @@ function tellOfSharing(io: Io, { shared, hosts = [], pinName, ...flags }: Job): 
       warn(io, `${host} has no copy of this version. It gets one when its operator runs \`${allow}\`.`)
     if (state === 'full') warn(io, printable(`${message}.`))
   }
+  if (hosts.some(({ state }) => state === 'full') && flags.versions.some(([, { number = 1 }]) => number > 1))
+    warn(io, `Earlier versions take space there too. \`kairos du ${shared?.cell}\` shows them to that operator.`)
   const readers = [...new Set([flags.share ?? [], flags.with ?? []].flat())].filter((word) => word !== 'none')
   if (readers.length === 0) return
   if (shared?.isReadable === false)

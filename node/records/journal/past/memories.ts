@@ -1,4 +1,5 @@
 // Selects the memories of some nodes by time and by words, and joins them with their texts.
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { folded, wordsOf } from '../../../base/text/words.ts'
 import { withClocks } from '../epoch-clocks.ts'
@@ -57,6 +58,7 @@ export async function* selectMemories(
       }
     const all = [...byKey.values()].sort((a, b) => order(a.cursor, b.cursor))
     for (let at = 0; at < all.length; at += JOINED_AT_ONCE) {
+      if (at > 0) await nextTurn()
       const some = all.slice(at, at + JOINED_AT_ONCE)
       const texts = await findTexts(some.map(({ key, remark }) => [key, remark]))
       for (const [place, { index, phase, remark, origin, cid, cursor, name }] of some.entries()) {

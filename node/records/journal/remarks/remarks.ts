@@ -175,7 +175,7 @@ export class Remarks {
   /** Finds texts here, and else at the full nodes, the witnesses and their writer. What peers give is not stored. */
   async find(memories: readonly (readonly [key: string, remark: Remark])[], signal: AbortSignal): Promise<Found[]> {
     const { cellState, membership } = this.#node
-    const found = await Promise.all(memories.map(([key, { hash }]) => this.#own(key, hash)))
+    const found = memories.map(([key, { hash }]) => this.#own(key, hash))
     for (const [writer, places] of Map.groupBy(memories.keys(), (at) => writerIn(memories[at]![0]))) {
       // Without the agreed state, a node cannot know which memories of others are forgotten.
       const isOpen = (at: number): boolean =>
@@ -197,17 +197,15 @@ export class Remarks {
 
   async answer(keys: readonly string[]): Promise<(SaltedRemark | 'forgotten' | null)[]> {
     await Promise.allSettled(this.#writing)
-    return Promise.all(
-      keys.map(async (key) => ((await this.#isForgotten(key)) ? 'forgotten' : ((await this.store.get(key)) ?? null))),
-    )
+    return keys.map((key) => (this.#isForgotten(key) ? 'forgotten' : (this.store.get(key) ?? null)))
   }
 
-  async #own(key: string, hash: string | undefined): Promise<Found> {
-    if (await this.#isForgotten(key)) return 'forgotten'
-    return hash === undefined ? undefined : checked(await this.store.get(key), hash)
+  #own(key: string, hash: string | undefined): Found {
+    if (this.#isForgotten(key)) return 'forgotten'
+    return hash === undefined ? undefined : checked(this.store.get(key), hash)
   }
 
-  async #isForgotten(key: string): Promise<boolean> {
+  #isForgotten(key: string): boolean {
     const { cellState } = this.#node
     return (cellState !== undefined && forgotten.get(cellState.tree, key) === true) || this.store.isForgotten(key)
   }

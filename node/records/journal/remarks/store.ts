@@ -32,13 +32,13 @@ export class RemarkStore {
     this.#rows = database.sublevel('remarks')
   }
 
-  async get(key: string): Promise<SaltedRemark | undefined> {
-    const bytes = await this.#rows.get(`r${key}`)
+  get(key: string): SaltedRemark | undefined {
+    const bytes = this.#rows.getSync(`r${key}`)
     return bytes && (decode(bytes) as SaltedRemark)
   }
 
-  isForgotten(key: string): Promise<boolean> {
-    return this.#rows.has(`f${key}`)
+  isForgotten(key: string): boolean {
+    return this.#rows.getSync(`f${key}`) !== undefined
   }
 
   async *all(): AsyncGenerator<KeptRemark> {
@@ -118,7 +118,7 @@ export class RemarkStore {
       for (let at = 0; at < rows.length; at += ROWS_PER_BATCH) {
         const some = rows.slice(at, at + ROWS_PER_BATCH)
         const writes = (
-          await Promise.all(some.map(async (row) => ((await this.isForgotten(row[0])) ? [] : writesOf(row))))
+          await Promise.all(some.map(async (row) => (this.isForgotten(row[0]) ? [] : writesOf(row))))
         ).flat()
         if (writes.length > 0) await this.#rows.batch(writes)
       }
