@@ -390,6 +390,10 @@ export const SECTIONS: Record<string, Section> = {
       beside('ask 9 nodes with a command', 'Serf', '9 nodes: the command'),
       beside('ask 100 nodes with a command', 'Serf', '100 nodes: the command'),
       ['ask over HTTP: one node; 9; 100', ['9 nodes: one member*', '9 nodes: all*', '100 nodes: all*']],
+      [
+        '100 nodes: `query status`; `query host`; their join in SQL',
+        ['100 nodes: the command', '100 nodes: the topic host', '100 nodes: a join in SQL'],
+      ],
     ],
     method:
       'The command is `query status --all`, and the times are medians. Nine whole nodes form three cells. The other 91 share one process, and answer with the status of a light node. Serf spreads its question by gossip, and each agent answers with one word from a shell. Its time ends with the last answer, or after 5 s.',
