@@ -7,7 +7,19 @@ import { writeTree } from '../helpers/content/gateway.ts'
 import { Stage } from '../helpers/processes.ts'
 import { Looking, serve } from './browser.ts'
 
-const ROOMS = ['Coherence', 'Content', 'Palace', 'Programs', 'Data', 'Chain', 'Journal', 'Practice', 'Node', 'Mesh']
+const ROOMS = [
+  'Coherence',
+  'Content',
+  'Palace',
+  'Programs',
+  'Data',
+  'Chain',
+  'Journal',
+  'Memory',
+  'Practice',
+  'Node',
+  'Mesh',
+]
 const SVG = '<svg xmlns="http://www.w3.org/2000/svg"/>'
 
 let stage: Stage

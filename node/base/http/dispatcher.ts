@@ -123,8 +123,10 @@ export class Dispatcher {
     checkRight(call.caller, route.policy)
     checkAction(call.caller, route)
     call.params = validateParams(route.params, await call.readInput())
-    const record = route.policy === 'admin' && !route.isUnnoted ? this.#recorder(call) : undefined
-    if (record === undefined) this.watcher?.skip(route)
+    // The journal records only what has happened.
+    const isDryRun = (call.params as { dryRun?: unknown } | undefined)?.dryRun === true
+    const record = route.policy === 'admin' && !route.isUnnoted && !isDryRun ? this.#recorder(call) : undefined
+    if (record === undefined && !isDryRun) this.watcher?.skip(route)
     try {
       checkResources(call.caller, route, call.params)
       for (const authorize of this.authorizers) await authorize(route, call)

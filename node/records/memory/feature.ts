@@ -6,6 +6,7 @@ export const memory = defineFeature({
   name: 'memory',
   needs: ['journal'],
   helpTopic: 'Journal',
+  rooms: ['memory'],
   verbs: { memory: () => import('./cli.ts') },
   routes: () => import('./routes.ts'),
   commands: () => import('./commands.ts'),

@@ -184,7 +184,7 @@ export const forgetMemory = defineRoute({
   policy: 'admin',
   action: 'memory.forget',
   peers: { from: 'cell', isRepeatable: true },
-  subject: ['cid', 'dryRun'],
+  subject: ['cid'],
   summary: 'Erases the note and the record of a memory from every node of the cell, and unpins its snapshot.',
   params: z.strictObject({
     cid: z.string().max(256).describe('The CID of a snapshot'),

@@ -18,6 +18,7 @@ export const ROOMS: readonly RoomEntry[] = [
   { path: 'data', title: t('Data'), load: () => import('./rooms/state/room.ts') },
   { path: 'chain', title: t('Chain'), load: () => import('./rooms/chain/room.ts') },
   { path: 'journal', title: t('Journal'), load: () => import('./rooms/journal/room.ts') },
+  { path: 'memory', title: t('Memory'), load: () => import('./rooms/memory/room.ts') },
   { path: 'practice', title: t('Practice'), load: () => import('./rooms/practice/room.ts') },
   { path: 'node', title: t('Node'), load: () => import('./rooms/node/room.ts') },
 ]

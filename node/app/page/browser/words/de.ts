@@ -6,6 +6,7 @@ import { deContent } from './de-content.ts'
 import { deFolders } from './de-folders.ts'
 import { deJournal } from './de-journal.ts'
 import { deLearn } from './de-learn.ts'
+import { deMemory } from './de-memory.ts'
 import { deMesh } from './de-mesh.ts'
 import { deModels } from './de-models.ts'
 import { dePalace } from './de-palace.ts'
@@ -41,6 +42,7 @@ export const de = {
   ...deFolders,
   ...deChain,
   ...deJournal,
+  ...deMemory,
   // The frame
   'Saved.': 'Gespeichert.',
   Cancel: 'Abbrechen',
