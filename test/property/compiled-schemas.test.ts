@@ -29,6 +29,7 @@ const FIELDS: unknown[] = [
   cid,
   peer,
   `k${'5'.repeat(60)}`,
+  `${peer}/${'0'.repeat(16)}-1`,
   nonce,
   box,
   new Uint8Array(36),

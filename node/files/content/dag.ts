@@ -52,7 +52,7 @@ export async function* traverse<Context, Output>(
   const signal = anySignal([options.signal, abandoned.signal])
   const stack: Pending<Context>[] = [{ ...root }]
   const started = new Set<Pending<Context>>()
-  using ahead = new ReadAhead(() => {
+  const ahead = new ReadAhead(() => {
     for (const pending of started) {
       // Nobody else has seen the bytes of a leaf, whereas a node may come from a cache.
       if (pending.cid.code === RAW) pending.bytes!.then(options.get.release).catch(() => undefined)
@@ -91,5 +91,6 @@ export async function* traverse<Context, Output>(
     }
   } finally {
     abandoned.abort()
+    ahead.release()
   }
 }

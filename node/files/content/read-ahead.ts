@@ -11,7 +11,7 @@ let heldBytes = 0
 let sweptAtMs = 0
 
 /** Decides how many blocks one reader may fetch ahead: many small ones, few large ones, and fewer beside other readers. */
-export class ReadAhead implements Disposable {
+export class ReadAhead {
   readonly #drop: () => void
   #averageBytes = MAX_BLOCK_BYTES / 2
   #heldBytes = 0
@@ -60,7 +60,7 @@ export class ReadAhead implements Disposable {
     readers.add(this)
   }
 
-  [Symbol.dispose](): void {
+  release(): void {
     this.#drop()
     readers.delete(this)
     heldBytes -= this.#heldBytes
@@ -74,6 +74,6 @@ export class ReadAhead implements Disposable {
     sweptAtMs = nowMs
     const isShort = heldBytes > BUDGET_BYTES / 2 || readers.size * READ_AHEAD_BYTES > BUDGET_BYTES
     for (const reader of readers)
-      if (nowMs - reader.#pausedAtMs > PAUSED_MS[isShort ? 'whenShort' : 'usually']) reader[Symbol.dispose]()
+      if (nowMs - reader.#pausedAtMs > PAUSED_MS[isShort ? 'whenShort' : 'usually']) reader.release()
   }
 }

@@ -139,7 +139,7 @@ export class CellAdmin implements Omit<
     } catch (error) {
       if (codeOf(error) !== 'E_MEMBER_UNKNOWN') throw error
       throw new CodedError('E_MEMBER_UNKNOWN', `${this.#nameOf(peerId) || peerId} is not a member of this cell`, {
-        hint: 'a node gets its labels from its own cell, once it has run',
+        hint: 'a node gets its labels from its own cell, and a new node is listed once it has run',
       })
     }
   }

@@ -310,7 +310,7 @@ const SENSING: Record<string, Data> = {
   },
   suggestions: answers('glyph suggest focus', /box/i),
   gatherings: {
-    fill: (cell) => cell.did(`practice gather ${cell.made.glyph} --at 1d --for 10m`),
+    fill: (cell) => cell.did(`practice gather ${cell.made.glyph} --at 1d --for 10m --share`),
     async use(cell) {
       if (!cell.has.stores) return cell.wasTold(/gatherings.*`practice gather`/)
       await cell.says('practice gatherings', /10m/)

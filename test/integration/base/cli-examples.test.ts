@@ -19,6 +19,7 @@ const run = promisify(execFile)
 const ELSEWHERE = [
   'kairos backup',
   'kairos pin update',
+  'kairos query sql',
   'kairos recover',
   'kairos restore',
   'kairos cat @site',
@@ -77,7 +78,7 @@ const needsRealNode = ({ verb, line }: Example): boolean =>
 
 /** The words of a line that is one command, as a shell would give them. */
 const wordsOf = (line: string): string[] =>
-  [...line.matchAll(/"([^"]*)"|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain!)
+  [...line.matchAll(/"([^"]*)"|'([^']*)'|(\S+)/g)].map(([, double, single, plain]) => double ?? single ?? plain!)
 
 interface Example {
   verb: string

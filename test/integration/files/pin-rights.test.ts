@@ -52,7 +52,7 @@ describe('the pin of a model, on a full and a light node', function () {
       return (await stage.json('full', ['model', 'add', stage.path('tuned.gguf'), '--name', 'tuned', '--keep', '1']))
         .cid
     }
-    const [first, token] = [await add('first'), await tokenOf('pin.read', 'pin.write')]
+    const [first, token] = [await add('first'), await tokenOf('pin.read', 'pin.write', 'model.read')]
     await did('full', `pin add ${first} --token ${token}`)
     await add('second')
     expect(await refusal('full', `pin rm ${first} --token ${token}`)).to.include('model.write')

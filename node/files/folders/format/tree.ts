@@ -207,7 +207,9 @@ export class Tree {
         ...entries.values().flatMap((entry) => (entry.kind === 'file' ? [] : [[entry, 0] as const])),
         ...parts.values().map((part) => [part, level + 1] as const),
       ].map(([child, childLevel]) => async () => {
-        child.cid = await done.getOrInsertComputed(child.cid, () => rewrite(child.cid, depth + 1, childLevel))
+        // The phone's page runs this in browsers that lack `getOrInsertComputed`.
+        if (!done.has(child.cid)) done.set(child.cid, rewrite(child.cid, depth + 1, childLevel))
+        child.cid = await done.get(child.cid)!
       })
       const files = entries.entries().flatMap(([name, entry]) => (entry.kind === 'file' ? [{ name, entry }] : []))
       await all([...files].map(async ({ name, entry }) => entries.set(name, await source.withKeys(entry))))
