@@ -51,8 +51,8 @@ export const register: Register = (program, io) => {
     .description('record the present state in the journal, pin it, and print its CID')
     .option('--note <text>', 'a text of up to 300 characters to keep with it')
     .option('--share-note', 'also put the note into the snapshot’s block, which any member can fetch')
-    .action(async (flags: { note?: string; shareNote?: true }) => {
-      const document = await createClient(io).ask(takeSnapshot, flags)
+    .action(async ({ note, shareNote }: { note?: string; shareNote?: true }) => {
+      const document = await createClient(io).ask(takeSnapshot, { note, shareNote })
       await io.document(document, () => (io.flags.quiet && document.cid) || formatState(document, io.isLong === true))
     })
   longFlag(snapshot, io, ALL_VALUES)
