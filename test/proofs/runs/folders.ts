@@ -50,6 +50,7 @@ function serverOf(cellState, { get, put }) {
     put,
     endPush() {},
     has: local.isStored,
+    mayServe: async () => true,
     fetch: () => get,
     local: { ...local, stat, onDamaged() {} },
   }
