@@ -3,7 +3,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { listRedeemers, requestOf, revocationOf, ticketVoid } from '../../../../consensus/cell-state/index.ts'
 import { problemOfWeights } from '../../../../consensus/chain/governance.ts'
 import { isVersion9, withWeight } from '../../../../consensus/chain/sites.ts'
-import type { Change, Motion } from '../../../../consensus/chain/types.ts'
+import type { Change, MeshState, Motion } from '../../../../consensus/chain/types.ts'
 import { includesKey, isQuorum, powerOf } from '../../../../consensus/chain/validators.ts'
 import { parseTicket, strictKeyFrom } from '../../../../protocols/admission/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -99,6 +99,15 @@ function findOwnAdmission({ chain }: Voter, key: Uint8Array): Motion | undefined
   return chain.state.motions.find((one) => admits(one) && chain.motion(idOf(one)).isOwn)
 }
 
+/** An admitted operator gets its power two epochs later. A motion that is made in between would carry without its vote. */
+export function isSeatingOperator(state: Pick<MeshState, 'operators' | 'validators' | 'nextValidators'>): boolean {
+  const hasPower = (validators: MeshState['validators'], members: readonly Uint8Array[]): boolean =>
+    members.some((key) => powerOf(validators, key) > 0)
+  return state.operators.some(
+    ({ members }) => hasPower(state.nextValidators, members) && !hasPower(state.validators, members),
+  )
+}
+
 /** Moves each newcomer that has caught up. The invitation then ends, so that a defeated motion is not made again. */
 export async function admitArrivals(node: Voter): Promise<void> {
   const { chain, cellState } = node
@@ -110,7 +119,7 @@ export async function admitArrivals(node: Voter): Promise<void> {
     const made = findOwnAdmission(node, key)
     if (made !== undefined) await withFellows(node, chain.motion(idOf(made)), true)
     else if (operatorOf(cell, chain.state) === undefined && revocationOf(cellState!.tree, peerId) === undefined) {
-      if (!(await hasCaughtUp(node, peerId).catch(() => false))) continue
+      if (!(await hasCaughtUp(node, peerId).catch(() => false)) || isSeatingOperator(chain.state)) continue
       await withFellows(node, await chain.move(change, {}), true)
     }
     await cellState!.submit(requestOf(invitationEnd, { cell, nonce }))
