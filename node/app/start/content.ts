@@ -8,6 +8,7 @@ import { callerWithin, requireRight } from '../../base/host/member-limit.ts'
 import { READERS } from '../../base/host/query-topic.ts'
 import { callerOf } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
+import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { kindsClosedTo } from '../../files/pins/claims/readers.ts'
 import { ROLES } from '../../base/host/roles.ts'
 import { circleOf, isOfCell, readsAllContent } from '../../mesh/membership/of-cell.ts'
@@ -92,12 +93,16 @@ function filterFor(runtime: Runtime, membership: Agreeing['membership'], peerId:
 
 /** Witnesses and relays accept no caller with limited rights. */
 function guardOf(runtime: Runtime, caller: Caller): DataGuard | undefined {
-  if (kindsClosedTo(caller).length === 0) return undefined
-  const data = async () => (await runtime.features.load(sharedContent)).featureData
+  const isLimited = kindsClosedTo(caller).length > 0
+  if (!isLimited && mayAccess(caller, 'content.read', ALL_RESOURCES)) return undefined
+  const shared = () => runtime.features.load(sharedContent)
+  const data = async () => (await shared()).featureData
   return {
     requireBlock: async (cid, signal) => (await data()).requireBlock(caller, cid, signal),
     requireBelow: async (root, options, signal) => (await data()).requireBelow(caller, root, options, signal),
-    noteSent: async (cid) => (await data()).noteSent(caller, cid),
+    noteSent: async (cid, _signal, options) => (await data()).noteSent(caller, cid, options),
+    isOwn: async (root, signal) => (await data()).isOwn(caller, root, signal),
+    noteForeign: async (name, signal) => (isLimited ? (await shared()).markUnchecked(`@${name}`, signal) : undefined),
   }
 }
 

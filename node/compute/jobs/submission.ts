@@ -79,7 +79,7 @@ export async function submissionOf(
     const holders = pin?.allocations ?? ((await node.content.has(root)) ? [node.membership.self.peerId] : [])
     if (isInput) for (const holder of holders) held.set(holder, (held.get(holder) ?? 0) + 1)
     const cid = (segments.length === 0 ? root : await node.content.resolve(path, signal)).toV1().toString()
-    await node.content.guardOf(signal)?.requireBelow(CID.parse(cid), {}, signal)
+    await node.content.guardOf(signal)?.requireBelow(CID.parse(cid), { isNeeded: true }, signal)
     if (request.operators > 1) await requireLendable(node, root, signal)
     // No member could decode a job with a longer CID once it is agreed.
     if (cid.length <= MAX_CID_LENGTH) return cid

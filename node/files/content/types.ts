@@ -22,9 +22,13 @@ export interface DataGuard {
   /** @throws {CodedError} E_FORBIDDEN */
   requireBlock(cid: CID, signal: AbortSignal): Promise<void>
   /** Checks all that a root links to, before it is pinned, named or computed on. @throws {CodedError} E_FORBIDDEN */
-  requireBelow(root: CID, options: { isWhole?: boolean }, signal: AbortSignal): Promise<void>
-  /** The caller has sent the bytes of this block, so they are no secret to it. */
-  noteSent(cid: CID, signal: AbortSignal): Promise<void>
+  requireBelow(root: CID, options: { isWhole?: boolean; isNeeded?: boolean }, signal: AbortSignal): Promise<void>
+  /** The caller has sent the bytes of this block, so they are no secret to it. `isAlone`: it has not sent those below. */
+  noteSent(cid: CID, signal: AbortSignal, options?: { isAlone: boolean }): Promise<void>
+  /** Whether the caller has added this root from bytes. */
+  isOwn(root: CID, signal: AbortSignal): Promise<boolean>
+  /** The caller is about to follow a name whose versions somebody outside the cell chooses. */
+  noteForeign(name: string, signal: AbortSignal): Promise<void>
 }
 
 export interface ContentInit {

@@ -12,6 +12,7 @@ import {
   isFolder,
   isHeldBack,
   openingOfCopy,
+  requireMayGive,
   requireNoPrivateLink,
   sharingRisk,
   wantedCopies,
@@ -170,6 +171,7 @@ export class PinCopies {
     const isOfFeature =
       isMemoryPin(pin) || (pin && claimsOn(tree, pin))?.some(({ by }) => /^(readings|folder):/.test(by))
     if (isOfFeature || copies.get(tree, `${cid}/${host}`)?.isWanted === true) return
+    await requireMayGive(this.#node, cid, signal)
     if ((await sharingRisk(this.#node, cid, signal)) === undefined) return
     const hint = (): string =>
       `check it with \`kairos ls ${cid}\`, and as the owner run \`kairos pin add ${cid} --with ${host} --share ${host} --confirm-share\``

@@ -144,7 +144,7 @@ async function putBlocks(
       const cid = CID.create(version, code, await sha256.digest(bytes))
       await watch.beforeStore(cid, bytes)
       await content.put(cid, bytes, lease)
-      await content.guardOf(signal)?.noteSent(cid, signal)
+      await content.guardOf(signal)?.noteSent(cid, signal, { isAlone: true })
       if (params.pin) await api.call(addPin, { path: String(cid) }, { caller, signal })
       stored.push({ cid: String(cid), size: bytes.length })
     }

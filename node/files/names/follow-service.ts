@@ -164,6 +164,7 @@ async function follow(
   // The node that fetches from outside should hold a copy, since it has the blocks anyway.
   const holder = marks.outside === true && pinOf(cell.tree, cid) === undefined && { allocations: [self] }
   const claim = { ...holder, ...options, follows: name, publishes: true, marksPublic: marks.public === true }
+  if (isForeign) await node.content.guardOf(signal)?.noteForeign(name, signal)
   const pin = await node.operations.pins.add(cid, claim, signal)
   await setMarks({ cell, self }, key, { ...marks, isForeign })
   if (marks.confirmPublic === true) await liftLimit(cell, cid)

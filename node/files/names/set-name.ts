@@ -28,6 +28,7 @@ import {
   pinRequestOf,
   publishesAll,
   publishingRisk,
+  requireMayGive,
   requirePublishable,
   sharingRisk,
   timeOf,
@@ -117,7 +118,7 @@ export async function moveName(
   const audience = given ?? (was === null && before.length > 0 ? [] : undefined)
   await checkFollowers(node, caller, [[name, cid]], signal)
   const isForeign = isNameOrLabel(text) && isForeignName(cell.tree, resolver.nameIn(text))
-  if ((audience ?? before).length > 0) await requireShareable(node, { text, path, isForeign }, signal)
+  if ((audience ?? before).length > 0) await requireShareable(node, { text, path, cid, isForeign }, signal)
   const heldBack = await checkPublic(node, name, cid, path, signal)
   const kept = [
     ...new Set([...keepersOf(cell.tree, name, was ?? undefined), ...(nameIn(cell.tree, name)?.keepers ?? [])]),
@@ -314,13 +315,14 @@ function parseReaders(membership: NodeContext['membership'], { share, with: host
 /** @throws {CodedError} E_INVALID_INPUT */
 async function requireShareable(
   node: NodeContext,
-  { text, path, isForeign }: { text: string; path: string; isForeign: boolean },
+  { text, path, cid, isForeign }: { text: string; path: string; cid: string; isForeign: boolean },
   signal: AbortSignal,
 ): Promise<void> {
   if (isForeign)
     throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${text} may lead to private content`, {
       hint: `check ${path}, and give that instead`,
     })
+  await requireMayGive(node, cid, signal)
   const risk = await sharingRisk(node, path, signal)
   if (risk === undefined) return
   throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${risk}`, {
@@ -359,8 +361,11 @@ export async function checkFollowers(
   const cell = node.cellState!
   await requireModelRights(node, caller, changes, signal)
   // Whoever moves a shared name shares the new content.
-  if (changes.some(([name]) => shares.get(cell.tree, `${KIND}/${name}`) !== undefined))
+  for (const [name, cid] of changes) {
+    if (shares.get(cell.tree, `${KIND}/${name}`) === undefined) continue
     demand(caller, 'share.write', ALL_RESOURCES)
+    await requireMayGive(node, cid, signal)
+  }
   if (mayAccess(caller, 'pin.public', ALL_RESOURCES)) return
   for (const [name, cid] of changes)
     if (publishesAll(cell.tree, `@${name}`) && !isWhollyPublic(cell.tree, cid))

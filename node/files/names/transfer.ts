@@ -46,6 +46,8 @@ export async function importRows(
   async function importName(name: string, ofName: readonly NameExportRow[]): Promise<void> {
     try {
       for (const row of ofName) {
+        for (const { cid } of row.versions)
+          await names.node.content.guardOf(signal)?.requireBelow(CID.parse(pinCidOfText(cid)), {}, signal)
         const message = await importRow(names, { ...row, name: usualName(name) }, signal)
         if (message !== undefined) document.replaced.push({ name, message })
         if (!row.hasNewer) document.imported++

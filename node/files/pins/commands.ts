@@ -19,6 +19,7 @@ import {
   publicMarks,
   publicSet,
   publicTermsSet,
+  uncheckedSet,
 } from './marks/mark-commands.ts'
 
 /** `was` is what the proposer saw. Null means that the name is not followed. */
@@ -77,7 +78,16 @@ export function isSameFollow(one: Follow | null, other: Follow | null): boolean 
   return one?.held === other?.held && one?.next === other?.next && one?.isOurs === other?.isOurs
 }
 
-export const COMMANDS = [claimsSet, claimsReduce, publicSet, publicTermsSet, outsideSet, outsideReport, marksSweep]
+export const COMMANDS = [
+  claimsSet,
+  claimsReduce,
+  publicSet,
+  publicTermsSet,
+  outsideSet,
+  outsideReport,
+  marksSweep,
+  uncheckedSet,
+]
 
 export const listOpenings: ListOpenings = function* (tree) {
   for (const [key, mark] of publicMarks.entries(tree)) {

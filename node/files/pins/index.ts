@@ -92,6 +92,8 @@ export {
   type OutsideMark,
   type OutsideReport,
   openingOfMark,
+  uncheckedMarks,
+  uncheckedSet,
 } from './marks/mark-commands.ts'
 export {
   askedMetadata,
@@ -171,7 +173,7 @@ export {
 export { pinSummaryText } from './text.ts'
 export { beginPeriod, claimUntil } from './claims/timed-claims.ts'
 export { readsOf, type PinOperations, type PinReads } from './types.ts'
-export { publishingRisk, requirePublishable, sharingRisk } from './marks/publishable.ts'
+export { publishingRisk, requireMayGive, requirePublishable, sharingRisk } from './marks/publishable.ts'
 export { requireNoPrivateLink } from './marks/private-links.ts'
 export {
   type CopyRow,
@@ -195,6 +197,7 @@ export {
   type PinHosting,
   type PinNames,
   type PinSharing,
+  type PinnedElsewhere,
   type PinVersions,
   type SourceRecord,
 } from './optional.ts'

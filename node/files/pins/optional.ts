@@ -33,6 +33,12 @@ export interface PinHosting {
   look(cid: string, host: string, signal: AbortSignal): Promise<void>
 }
 
+export interface PinnedElsewhere {
+  found: CID[]
+  /** The names of nodes that have not answered, and alone hold some pin. Any block may lie in that pin. */
+  away: string[]
+}
+
 export interface PinSharing {
   /** Sets the audience of the owner's claim on a pin. @param wanted.share - the words of `--share` */
   share(
@@ -41,6 +47,8 @@ export interface PinSharing {
   ): Promise<readonly string[]>
   /** Whether a cell may read a block. @param cell - its name, or `mesh` for every cell */
   isOpenTo(cell: string, cid: CID): Promise<boolean>
+  /** Finds those blocks that other full nodes of the cell hold for another pin than that of `root`. */
+  pinnedElsewhere(root: CID, blocks: readonly CID[], signal: AbortSignal): Promise<PinnedElsewhere>
 }
 
 /** What the pins of a full node ask of the versions of names. */

@@ -17,7 +17,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
-import { followedLinks, isInline, isLeaf, traverse, type GetBlock } from '../content/index.ts'
+import { followedLinks, isInline, isLeaf, traverse, type DataGuard, type GetBlock } from '../content/index.ts'
 import {
   claimedIn,
   claimedPinOf,
@@ -27,11 +27,13 @@ import {
   isOrdinary,
   mayPass,
   ownerOf,
+  pinCidOf,
   rightToRead,
 } from '../pins/index.ts'
 import { AskedGuards } from './asked-guards.ts'
 import { GUARDED_ROOTS, lastGuardsOf, listGuardedRoots } from './guarded-roots.ts'
 import { PinScopes, type PinScopesInit } from './pin-scopes.ts'
+import { markUnchecked } from './unchecked.ts'
 
 /** So few bytes follow from their hash. Empty files, empty directories and exit codes are among them. */
 const GUESSABLE_BYTES = 4
@@ -42,7 +44,8 @@ const [RETRY_MS, MAX_RETRY_MS] = [1000, 600_000]
 const UNREAD = new Uint8Array()
 
 /** A caller, or a member that asks for blocks. */
-type Reader = Caller & { peerId?: string }
+type Reader = Caller & { peerId?: string; claimant?: string }
+type Below = Parameters<DataGuard['requireBelow']>[1]
 /** A guard, and the pin that has it if that is known. */
 type Guard = { by: string; root?: string }
 
@@ -54,6 +57,7 @@ export class FeatureData {
   readonly #node: NodeContext
   readonly #asked: AskedGuards
   readonly #sent = new BoundedMap<string, true>(MAX_SENT)
+  readonly #added = new BoundedMap<string, true>(MAX_SENT)
   #guarded: Promise<PinScopes> | undefined
   #ordinary: Promise<PinScopes> | undefined
   #hasSeenGuards = false
@@ -93,20 +97,27 @@ export class FeatureData {
   }
 
   /**
-   * Checks the blocks that the cell or the reader can supply now.
+   * Checks the blocks that the cell or the reader can supply now. If one with links is missing, the root is marked.
    *
    * @param options.isWhole - the reader says that it has added the content, so no block with links may be missing
+   * @param options.isNeeded - the node is about to read all of it for the reader, so missing blocks are searched for
    */
-  async requireBelow(reader: Reader, root: CID, { isWhole = false }, signal: AbortSignal): Promise<void> {
+  async requireBelow(reader: Reader, root: CID, { isWhole, isNeeded }: Below, signal: AbortSignal): Promise<void> {
     if (!(await this.#mayWithhold(reader))) return
-    const [fetch, seen] = [this.#fromCell(peerIdOf(reader)), new Set<string>()]
-    const mayLack = !isWhole || mayAccess(reader, 'pin.write', ALL_RESOURCES)
+    const [fetch, seen] = [
+      isNeeded ? this.#node.content.fetching() : this.#fromCell(peerIdOf(reader)),
+      new Set<string>(),
+    ]
+    const mayLack = !isNeeded && (!isWhole || mayAccess(reader, 'pin.write', ALL_RESOURCES))
+    let isChecked = true
     const get: GetBlock = async (cid, ended) => {
       await this.requireBlock(reader, cid, ended)
       if (isLeaf(cid)) return UNREAD
-      return fetch(cid, ended).catch((error: unknown) =>
-        mayLack && codeOf(error) === 'E_CONTENT_NOT_FOUND' ? UNREAD : Promise.reject(error),
-      )
+      return fetch(cid, ended).catch((error: unknown) => {
+        if (!mayLack || codeOf(error) !== 'E_CONTENT_NOT_FOUND') throw error
+        isChecked = false
+        return UNREAD
+      })
     }
     const visit = (bytes: Uint8Array, { cid }: { cid: CID }) => {
       const links = bytes === UNREAD ? [] : linksOrNone(cid, bytes)
@@ -114,10 +125,20 @@ export class FeatureData {
       return { output: [], children: unseen.map((link) => ({ cid: link, context: undefined })) }
     }
     await traverse({ cid: root, context: undefined }, { get, visit, signal }).next()
+    // The claim of a light node with `pin.own` opens nothing anyway.
+    if (!isChecked && reader.claimant === undefined) await markUnchecked(this.#node, pinCidOf(root), signal)
   }
 
-  async noteSent(reader: Reader, cid: CID): Promise<void> {
+  async noteSent(reader: Reader, cid: CID, { isAlone = false } = {}): Promise<void> {
+    if (!isAlone) this.#added.set(sentKey(reader, cid), true)
     if (!(await this.mayRead(reader, cid))) this.#sent.set(sentKey(reader, cid), true)
+  }
+
+  /** Whether a reader has lately added this root from bytes, or is a member that has it. */
+  async isOwn(reader: Reader, root: CID, signal: AbortSignal): Promise<boolean> {
+    const peerId = peerIdOf(reader)
+    if (this.#added.has(sentKey(reader, root))) return true
+    return peerId !== undefined && this.#node.content.isHeldBy(peerId, root, signal)
   }
 
   /** Answers a light node. A node that may not read a block learns nothing about it. */
@@ -205,14 +226,11 @@ export class FeatureData {
 
   async #isOrdinary(cid: CID): Promise<boolean> {
     const { cellState, content } = this.#node
-    const opens = (pin: AgreedPin | undefined): boolean =>
-      pin !== undefined && isOrdinary(claimedIn(cellState!.tree, pin))
-    if (cidsOf(cid).some((root) => opens(pinOf(cellState!.tree, root)))) return true
+    const opens = (root: string): boolean => isOrdinary(cellState!.tree, pinOf(cellState!.tree, root))
+    if (cidsOf(cid).some(opens)) return true
     if (((await content.sizeOf(cid)) ?? Infinity) <= GUESSABLE_BYTES) return true
-    const scopes = await (this.#ordinary ??= this.#open('ordinary-blocks', (tree, pin) =>
-      isOrdinary(claimedIn(tree, pin)),
-    ))
-    return (await scopes.find(cid, (root) => opens(pinOf(cellState!.tree, root)))) !== undefined
+    const scopes = await (this.#ordinary ??= this.#open('ordinary-blocks', isOrdinary))
+    return (await scopes.find(cid, opens)) !== undefined
   }
 
   /** A token's call fetches with the rights of this node, so the links of the pins that others hold count too. */

@@ -51,9 +51,8 @@ export function recordGuardedRoots(init: GuardedRootsInit): (keys?: readonly str
     const guarded = new Map<string, string[]>()
     for (const root of roots) {
       const pin = pinOf(tree, root)
-      const claimed = pin && claimedIn(tree, pin)
-      const guards = claimed ? guardsOf(claimed) : []
-      if (guards.length > 0 || (claimed && isOrdinary(claimed))) guarded.set(root, guards)
+      const guards = pin ? guardsOf(claimedIn(tree, pin)) : []
+      if (guards.length > 0 || isOrdinary(tree, pin)) guarded.set(root, guards)
     }
     if (guarded.size > 0) enqueue(() => write(guarded))
   }

@@ -12,12 +12,15 @@ import { serve } from '../../base/http/serve.ts'
 import { callCell } from '../../mesh/calls/index.ts'
 import { fullNodesOf } from '../../mesh/membership/index.ts'
 import { isInline, type GetBlock } from '../content/index.ts'
+import { requireMayGive } from '../pins/index.ts'
 import { Access } from './access.ts'
 import { FeatureData } from './feature-data.ts'
-import { listGuards } from './peer-routes.ts'
+import { findPinned, listGuards, noteUnchecked } from './peer-routes.ts'
 import { sharePin } from './routes.ts'
+import { listPinnedElsewhere } from './pinned-elsewhere.ts'
 import { setPinShare } from './share-pin.ts'
 import type { SharedContent } from './types.ts'
+import { markUnchecked } from './unchecked.ts'
 
 /** The holders of the other cell may still be fetching the block, or may not yet know that it is shared. */
 const SUPPLY_MS = 30_000
@@ -25,10 +28,13 @@ const MAX_SUPPLIERS = 8
 
 export function create(node: NodeContext): RunningFeature<SharedContent> {
   const [access, featureData] = [new Access(node), new FeatureData(node)]
-  const share: SharedContent['share'] = async (params, signal) =>
-    node.cellState === undefined
+  const share: SharedContent['share'] = async (params, signal) => {
+    // The full node knows only the rights of a light node, and not those of its caller.
+    if (params.share.some((word) => word !== 'none')) await requireMayGive(node, params.cid, signal)
+    return node.cellState === undefined
       ? (await callCell(node, sharePin, params, { signal })).audience
       : setPinShare(node, params, signal)
+  }
   return {
     start: () => access.scopes.start(),
     stop: async () => void (await Promise.all([access.scopes.stop(), featureData.stop()])),
@@ -40,6 +46,8 @@ export function create(node: NodeContext): RunningFeature<SharedContent> {
       share,
       mayServe: (peerId, cid) => access.mayServe(peerId, cid),
       isOpenTo: (cell, cid) => access.isOpenTo(cell, cid),
+      pinnedElsewhere: (root, blocks, signal) => listPinnedElsewhere(node, root, blocks, signal),
+      markUnchecked: (key, signal) => markUnchecked(node, key, signal),
       featureData,
       // The node is stopping, or the next request tries again.
       catchUp: () => access.scopes.catchUp().catch(() => undefined),
@@ -49,6 +57,10 @@ export function create(node: NodeContext): RunningFeature<SharedContent> {
     },
     handlers: [
       servePeer(listGuards, async ({ params, caller }) => featureData.answer(params.blocks, caller)),
+      servePeer(noteUnchecked, async ({ params, signal }) => (await markUnchecked(node, params.key, signal), null)),
+      servePeer(findPinned, ({ params: { root, blocks } }) =>
+        Promise.all(blocks.map(node.content.local.pinnedBeside(root))),
+      ),
       serve(sharePin, async ({ params, caller, signal }) => {
         if (params.confirm && !mayConfirm(caller))
           throw new CodedError('E_FORBIDDEN', 'only the owner may confirm that content is shared')

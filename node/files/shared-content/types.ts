@@ -5,6 +5,8 @@ import type { FeatureData } from './feature-data.ts'
 
 export interface SharedContent extends PinSharing {
   featureData: FeatureData
+  /** Lets the coming pin of a root, or of `@` and a followed name, open no data of a feature. */
+  markUnchecked(key: string, signal: AbortSignal): Promise<void>
   /** Whether a member that may not read all blocks of the cell may fetch this one. The block need not be stored. */
   mayServe(peerId: string, cid: CID): Promise<boolean>
   /** Lets a cell fetch a block that it has sent, or that was made for it, for as long as it is stored. */

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import * as dagPb from '@ipld/dag-pb'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
+import { sha256 } from 'multiformats/hashes/sha2'
 import { LIGHT_RIGHTS } from '../../../node/base/host/member-limit.ts'
 import { sampleOf } from '../../helpers/api/access-samples.ts'
 import { ROUTES } from '../../helpers/api/routes.ts'
@@ -42,10 +43,11 @@ describe('the data of features', function () {
   }
   const block = (node: string, cid: string, as?: string) =>
     request(node, `/api/v0/block/get?arg=${cid}`, { method: 'POST', as })
-  async function linkTo(node: string, cid: string, as?: string): Promise<string> {
+  const directoryOf = (cid: string, Name: string) =>
+    dagPb.encode({ Data: Uint8Array.of(8, 1), Links: [{ Name, Hash: CID.parse(cid) }] })
+  async function linkTo(node: string, cid: string, as?: string, name = 'loot'): Promise<string> {
     const body = new FormData()
-    const Links = [{ Name: 'loot', Hash: CID.parse(cid) }]
-    body.append('file', new Blob([dagPb.encode({ Data: Uint8Array.of(8, 1), Links })]))
+    body.append('file', new Blob([directoryOf(cid, name)]))
     const put = await request(node, '/api/v0/block/put?cid-codec=dag-pb', { method: 'POST', body, as })
     return JSON.parse(`${put.body}`).Key
   }
@@ -210,6 +212,55 @@ describe('the data of features', function () {
     }
   })
 
+  it('does not become ordinary content through a block that arrives after its pin or its name', async () => {
+    const stdout = secrets.get('stdout')!
+    const ways = { pin: ['desk', 'pin add'], name: ['desk', 'name set late'], light: ['laptop', 'pin add'] }
+    for (const [name, [node, line]] of Object.entries(ways)) {
+      const late = `${CID.createV1(dagPb.code, await sha256.digest(directoryOf(stdout, name)))}`
+      const asked = attempt(node, `${line} ${late} --token ${token}`)
+      await eventually('it is pinned', async () => (await attempt('desk', `pin ls ${late}`)).code === 0)
+      await linkTo('desk', stdout, token, name)
+      expect((await asked).code, name).to.equal(0)
+      await eventually('it is held', async () => (await mesh.json('desk', 'pin', 'status', late)).pinned > 0)
+      expect((await attempt('desk', `cat ${late}/${name} --token ${token}`)).stderr, name).to.include('job.read')
+    }
+  })
+
+  it('is not read by a job through a block that arrives after its submission', async () => {
+    const stdout = secrets.get('stdout')!
+    const late = CID.createV1(dagPb.code, await sha256.digest(directoryOf(stdout, 'job')))
+    const line = `job run ${mesh.stage.path('copy.js')} --input in=${late} --token ${token} --timeout 2s`
+    const jobs = await did('desk', 'job ls -q')
+    expect((await attempt('desk', line)).code).to.equal(7)
+    expect(await did('desk', 'job ls -q')).to.equal(jobs)
+  })
+
+  it('does not become ordinary content through an imported name', async () => {
+    const versions = [{ cid: secrets.get('result'), by: (await mesh.json('desk', 'id')).peerId, time: new Date() }]
+    const body = JSON.stringify({ rows: [{ type: 'name', name: 'taken', kind: 'set', versions }] })
+    const headers = { 'content-type': 'application/json' }
+    const answer = await request('desk', '/api/v1/names/import', { method: 'POST', headers, body, as: token })
+    expect(JSON.parse(`${answer.body}`).refused).to.have.nested.property('0.code', 'E_FORBIDDEN')
+  })
+
+  it('is like all private content not shared by a token that may neither read it nor has added it', async () => {
+    const rights = ['content.add', 'pin.write', 'share.write', 'name.set:site']
+    const deploy = await did('desk', `token create deploy -q --allow ${rights.join(' --allow ')}`)
+    const diary = await did('desk', `add -Q ${await file('diary.txt', 'a diary')}`)
+    const refused = async (node: string, line: string) =>
+      expect((await attempt(node, `${line} --token ${deploy}`)).stderr, line).to.include('content.read')
+    await did('desk', `name set site-draft ${diary} --token ${deploy}`)
+    await refused('desk', `name set site-draft ${diary} --share mesh`)
+    const first = await did('desk', `add -Q ${await file('one.html', 'page one')} --token ${deploy}`)
+    await did('desk', `name set site ${first} --share mesh --token ${deploy}`)
+    await did('desk', `add ${await file('two.html', 'page two')} --name site --share mesh --token ${deploy}`)
+    await did('desk', `name revert site --token ${deploy}`)
+    await refused('desk', `name set site ${diary}`)
+    for (const node of ['desk', 'laptop']) await refused(node, `pin add ${diary} --share mesh`)
+    expect(await did('desk', 'cat @site')).to.equal('page one')
+    await did('desk', `name set site ${diary}`)
+  })
+
   it('is not given to the operators that check a job through a link in its input', async () => {
     const kept = await did('desk', `add -Q ${await file('private.txt', 'private')}`)
     const parent = await linkTo('desk', kept)
@@ -262,5 +313,19 @@ describe('the data of features', function () {
     await mesh.run('nas')
     await mesh.connect('attic', 'nas')
     expect(`${(await block('attic', child, token)).body}`).to.include('practice.read')
+  })
+
+  it('is not given away through a link into a pin of another node, also while that node is off', async () => {
+    await mkdir(mesh.stage.path('letters'))
+    await file('letters/first', 'a private letter')
+    const root = await did('nas', `add -rQ --no-pin ${mesh.stage.path('letters')}`)
+    const { cid: letter } = await mesh.json('nas', 'stat', `${root}/first`)
+    await did('nas', `pin add ${root} --replication 1 --allocations nas --wait`)
+    const line = `job run ${mesh.stage.path('copy.js')} --input in=${await linkTo('desk', letter)} --operators 2`
+    await mesh.connect('desk', 'nas')
+    expect((await attempt('desk', line)).stderr).to.include(`links to ${letter}, which is private content`)
+    await mesh.end('nas')
+    await mesh.succeeds('desk', 'kv', 'set', 'again without', 'nas')
+    expect((await attempt('desk', line)).stderr).to.include('may be private content on nas')
   })
 })

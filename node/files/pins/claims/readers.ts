@@ -3,6 +3,7 @@ import { storedClaims, type AgreedPin, type Tree } from '../../../../consensus/c
 import { holds, type Limit } from '../../../base/host/member-limit.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess, type Resource } from '../../../base/http/rights.ts'
+import { uncheckedMarks } from '../marks/mark-commands.ts'
 import { KEPT_FOR } from '../marks/marks.ts'
 import { claimsOn } from './claims-on.ts'
 import { ADDING, claimantOf, OWNER, type ClaimedPin } from './claims.ts'
@@ -38,8 +39,14 @@ function guardOf({ metadata }: Claimed, by: string): string | undefined {
 export const guardsOf = (pin: Claimed): string[] => pin.claims.flatMap(({ by }) => guardOf(pin, by) ?? [])
 
 /** Whether a pin makes its blocks ordinary content, also those that a feature keeps too. */
-export function isOrdinary(pin: Claimed): boolean {
-  return pin.claims.some(({ by }) => guardOf(pin, by) === undefined && !UNCHECKED.includes(claimantOf(by).kind))
+export function isOrdinary(tree: Tree, pin: AgreedPin | undefined): boolean {
+  if (pin === undefined || uncheckedMarks.get(tree, pin.cid) !== undefined) return false
+  const claimed = claimedIn(tree, pin)
+  return claimed.claims.some(({ by }) => {
+    const { kind, id } = claimantOf(by)
+    if (kind === 'name' && uncheckedMarks.get(tree, `@${id}`) !== undefined) return false
+    return guardOf(claimed, by) === undefined && !UNCHECKED.includes(kind)
+  })
 }
 
 /** Returns the kinds of guards of a pin that has no other claims. Lists show such a pin only to a reader of one of them. */

@@ -140,3 +140,27 @@ export const marksSweep = defineCommand({
     return { ok: true }
   },
 })
+
+/**
+ * The roots and followed names that a caller without the rights of all features has chosen, when nobody could read all
+ * their links. Their pins open no data of a feature. The value is the time of the mark, which is set before the pin.
+ */
+export const uncheckedMarks = defineFeatureMap('pin-unchecked', whole, { maxKeys: 131_072, maxBytes: 16_777_216 })
+const SWEPT_AT_ONCE = 16
+/** A name waits this long for its content. */
+const PIN_DELAY_MS = 86_400_000
+
+export const uncheckedSet = defineCommand({
+  type: 'pin-unchecked-set',
+  since: 12,
+  schema: { key },
+  grows: 1,
+  apply(draft, { key: name }) {
+    // The keys are hashes, so each new mark looks at other ones.
+    const next = Iterator.from(uncheckedMarks.entries(draft.tree, name)).take(SWEPT_AT_ONCE).toArray()
+    for (const [other, time] of next)
+      if (time + PIN_DELAY_MS < draft.time && createdOf(draft.tree, other) === undefined)
+        uncheckedMarks.delete(draft, other)
+    return uncheckedMarks.set(draft, name, draft.time)
+  },
+})

@@ -15,8 +15,8 @@ const MAX_ASKED = 16
 const UNREAD = new Uint8Array()
 
 /**
- * Checks that a root does not lead an audience into another pin. It knows the roots of all pins of the cell, and all
- * blocks of the pins that this node holds. It fetches the blocks that have links. A light node knows neither, and checks nothing.
+ * Checks that a root does not lead an audience into another pin. It fetches the blocks that have links, and asks
+ * the other full nodes about the pins that they hold. A light node does not know the pins, and checks nothing.
  *
  * @param hint - says how the owner can share the content nevertheless
  * @throws {CodedError} E_INVALID_INPUT, and as a fetch
@@ -27,14 +27,21 @@ export async function requireNoPrivateLink(
   signal: AbortSignal,
 ): Promise<void> {
   if (node.cellState === undefined || knownCells(node).every((cell) => cell === node.membership.self.cell)) return
-  const [fetch, isPrivate, seen] = [node.content.fetching(), privacyTest(node, root, audience), new Set<string>()]
-  const refuse = (why: string, link: CID): CodedError =>
+  const [fetch, isSecret, seen] = [node.content.fetching(), secrecyTest(node, audience), new Set<string>()]
+  const [isPinnedBeside, unknown] = [node.content.local.pinnedBeside(root), [] as CID[]]
+  const refuse = (why: string, link: CID, first = ''): CodedError =>
     new CodedError('E_INVALID_INPUT', `${root} was not given to ${audience.join(', ')}, because ${why}`, {
-      hint: hint(link),
+      hint: first + hint(link),
     })
+  async function refuseSecret(cid: CID, ended: AbortSignal): Promise<void> {
+    if (await isSecret(cid, ended)) throw refuse(`it links to ${cid}, which is private content of this cell`, cid)
+  }
   const get: GetBlock = async (cid, ended) => {
-    if (!cid.equals(root) && !isInline(cid) && (await isPrivate(cid, ended)))
-      throw refuse(`it links to ${cid}, which is private content of this cell`, cid)
+    if (!cid.equals(root) && !isInline(cid)) {
+      const isPinned = pinOf(node.cellState!.tree, `${cid.toV1()}`) !== undefined || (await isPinnedBeside(cid))
+      if (isPinned) await refuseSecret(cid, ended)
+      else unknown.push(cid)
+    }
     return isLeaf(cid) ? UNREAD : fetch(cid, ended)
   }
   const visit = (bytes: Uint8Array, { cid }: { cid: CID }) => {
@@ -44,19 +51,27 @@ export async function requireNoPrivateLink(
     return { output: [], children: unseen.map((link) => ({ cid: link, context: undefined })) }
   }
   await traverse({ cid: root, context: undefined }, { get, visit, signal }).next()
+  if (unknown.length === 0) return
+  const { found, away } = await (await node.load(pinSharing)).pinnedElsewhere(root, unknown, signal)
+  for (const cid of found) await refuseSecret(cid, signal)
+  const nodes = away.join(', ')
+  for (const cid of away.length > 0 ? unknown : [])
+    if (await isSecret(cid, signal))
+      throw refuse(
+        `it links to ${cid}, which may be private content on ${nodes}`,
+        cid,
+        `start ${nodes} and repeat the command, or else `,
+      )
 }
 
 /** A block of another pin is no secret if the audience may read it already, or if another cell can send it. */
-function privacyTest(node: NodeContext, root: CID, audience: Audience) {
-  const { cellState, content, membership } = node
+function secrecyTest(node: NodeContext, audience: Audience) {
+  const { content, membership } = node
   const others = membership.members().filter(({ role, cell }) => role === 'full' && cell !== membership.self.cell)
   const readers = others.filter(({ cell }) => includesCell(audience, cell))
   const holders = [...new Set([...readers, ...others])].slice(0, MAX_ASKED).map(({ peerId }) => memberId(peerId))
   const fromOthers = content.fetching({ holders, isRemote: true, maySearch: () => false })
-  const isPinnedBeside = content.local.pinnedBeside(root)
   return async (cid: CID, signal: AbortSignal): Promise<boolean> => {
-    const isRoot = pinOf(cellState!.tree, `${cid.toV1()}`) !== undefined
-    if (!isRoot && !(await isPinnedBeside(cid))) return false
     const shared = await node.load(pinSharing)
     if ((await Promise.all(audience.map((cell) => shared.isOpenTo(cell, cid)))).every(Boolean)) return false
     return fromOthers(cid, signal).then(

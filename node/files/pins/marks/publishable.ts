@@ -4,9 +4,11 @@ import { parsePath } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { followedLinks, isInline, isLeaf } from '../../content/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { callerOf } from '../../../base/http/call-signals.ts'
+import { demand, mayAccess } from '../../../base/http/rights.ts'
 import { outsideIpfs } from '../optional.ts'
 import { grantsOn } from './grants.ts'
-import { publicRoots } from './public-marks.ts'
+import { isWhollyPublic, publicRoots } from './public-marks.ts'
 
 /** The search for a block within the public pins gives up after reading this many. */
 const MAX_SEARCHED = 100_000
@@ -42,13 +44,29 @@ export async function requirePublishable(node: NodeContext, path: string, signal
   })
 }
 
+function isShared({ cellState }: NodeContext, root: CID): boolean {
+  const grants = grantsOn(cellState!.tree, pinOf(cellState!.tree, `${root.toV1()}`))
+  return grants.some(({ reason, isDirect }) => (reason === 'pin' || reason === 'name') && !isDirect)
+}
+
 /** Tells why content may not be shared with another cell, or returns undefined if it may. */
 export async function sharingRisk(node: NodeContext, path: string, signal: AbortSignal): Promise<string | undefined> {
-  const { tree } = node.cellState!
-  const grants = grantsOn(tree, pinOf(tree, `${parsePath(path).root.toV1()}`))
-  const isChecked = grants.some(({ reason, isDirect }) => (reason === 'pin' || reason === 'name') && !isDirect)
-  const risk = isChecked ? undefined : await publishingRisk(node, path, signal)
+  const risk = isShared(node, parsePath(path).root) ? undefined : await publishingRisk(node, path, signal)
   return risk && `${risk}, so it may link to private content`
+}
+
+/**
+ * The caller of a signal gives private content to other cells only if it may read it, or has added it.
+ *
+ * @throws {CodedError} E_FORBIDDEN
+ */
+export async function requireMayGive(node: NodeContext, cid: string, signal: AbortSignal): Promise<void> {
+  const [caller, root] = [callerOf(signal), CID.parse(cid)]
+  if (mayAccess(caller, 'content.read', cid)) return
+  if (node.cellState !== undefined && (isShared(node, root) || isWhollyPublic(node.cellState.tree, cid))) return
+  if (await node.content.guardOf(signal)?.isOwn(root, signal)) return
+  const hint = `${cid} is private, so sharing it needs content.read, unless the caller has just added it on this node`
+  demand(caller, 'content.read', cid, hint)
 }
 
 /** Reads only the blocks that this node has. */
