@@ -1,6 +1,6 @@
 import { assert } from 'chai'
 import type { NodeHere } from '../helpers/here.ts'
-import { Stage } from '../helpers/processes.ts'
+import { eventually, Stage } from '../helpers/processes.ts'
 import { Looking, serve } from './browser.ts'
 
 const STICKING_OUT = `[...document.querySelectorAll('body :not(.scrolls *)')]
@@ -24,6 +24,7 @@ describe('the page: acting, confirming and staying current', () => {
     const env = { KAIROS_API_PORT: '0' }
     await stage.did('two', ['join', ticket, '--name', 'two', '--listen', '/ip4/127.0.0.1/tcp/0'], { env })
     two = await stage.run('two', env)
+    await eventually('two is a member', async () => /^two /m.test(await stage.did('one', ['members'])))
     looking = await Looking.at(new URL('/', await signInLink()).href)
   })
   after(async () => {

@@ -114,7 +114,7 @@ describe('the page where something could be lost', () => {
     await button('two').click()
     await button('Drain').click()
     await sees('Its copies are moving')
-    await looking.confirm(button('Remove…'))
+    await button('Remove…').click()
     await sees('It was not removed.')
     await sees('cannot know whether it has')
     await looking.confirm(button('It is lost for good…'))

@@ -40,7 +40,7 @@ describe('the page without its node', function () {
     await enter('Node')
     await sees(/^The node does not answer/)
     await enter('Mesh')
-    await sees('1 node of 1 operator, all is well')
+    await page.getByRole('heading', { name: 'The node does not answer' }).waitFor()
     await looking.inspect('mesh-offline')
   })
 

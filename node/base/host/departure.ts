@@ -37,6 +37,7 @@ export interface Departure {
   /**
    * Runs afterwards on the full node that makes the change, which in `leave` is the node that goes. It saves what the cell
    * can, and returns what the cell would still lose. A successor has steps of its own instead.
+   * Without `isRunning` it must change nothing, because a dry run calls it so.
    */
   takeOver?(node: NodeContext, peerId: string, going: Required<Going> & { isRunning: boolean }): Promise<Loss[]>
 }

@@ -38,7 +38,7 @@ export function subjectParameters({ subject, params, path }: Route): readonly st
 export function subjectOf(route: Route, params: Record<string, unknown>, created: string | undefined): string | null {
   const names = subjectParameters(route)
   const isCreation = created !== undefined && (names.length === 0 || !route.accepts.includes('application/json'))
-  const values = isCreation ? [created] : names.map((name) => params[name]).filter((value) => value !== undefined)
+  const values = isCreation ? [created] : names.map((name) => params[name]).filter((value) => value != null)
   const text = values.map((value) => (typeof value === 'string' ? value : JSON.stringify(value))).join(' ')
   return text === '' ? null : text.slice(0, MAX_CHARS).toWellFormed()
 }

@@ -87,11 +87,12 @@ export function create(node: NodeContext): RunningFeature {
 /** The member is removed first, so that it cannot issue further tokens. */
 async function remove(
   node: NodeContext,
-  { peer, reason, lost, stolen }: ParamsOf<typeof routes.removeMember>,
+  { peer, reason, lost, stolen, dryRun }: ParamsOf<typeof routes.removeMember>,
   signal: AbortSignal,
 ) {
   const parting = stolen ? 'stolen' : lost ? 'lost' : 'removed'
-  const removal = await node.operations.cell.remove(peer, reason, parting, signal)
+  const removal = await node.operations.cell.remove(peer, reason, parting, signal, dryRun)
+  if (dryRun) return removal
   const advice: string[] = []
   try {
     for (const feature of allFeatures()) {

@@ -4,7 +4,7 @@ import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/index.ts'
 import { leaveCell } from './members/leave.ts'
 import { certifiedName, originOf } from './members/membership-queries.ts'
-import type { CellDocument, CellSummary } from './schemas.ts'
+import type { CellDocument, CellMemberRow, CellSummary, DrainDocument } from './schemas.ts'
 import type { CellOperations, CellService, CellState } from './types.ts'
 import { proveMember } from './members/member-proof.ts'
 import { listOwnRoster } from './members/own-roster.ts'
@@ -27,10 +27,17 @@ export function createCellOperations(parts: CellParts): CellOperations {
     proveMember: (...asked) => proveMember(parts.cellState, ...asked),
     status: () => documentOf(cell(), nameOf),
     members: async ({ stale }) => listMembers(cell(), parts, stale),
-    async remove(member, reason, parting, signal) {
+    async remove(member, reason, parting, signal, isDryRun) {
       const peerId = await find(cell(), parts, member)
       if (peerId === parts.membership.self.peerId) throw itself()
       const name = cell().status.leftBehind.find((node) => node.peerId === peerId)?.name ?? nameOf(peerId)
+      if (isDryRun)
+        return {
+          peerId,
+          name,
+          reason,
+          foreseen: await cell().foresee(peerId, { isLost: parting !== 'removed', signal }),
+        }
       const text = formatDeparture({
         reason: parting === 'stolen' ? parting : reason === 'lost' ? reason : 'removed',
         note: reason,
@@ -51,8 +58,7 @@ export function createCellOperations(parts: CellParts): CellOperations {
     async drain(member, on) {
       const peerId = await find(cell(), parts, member)
       await cell().drain(peerId, on)
-      const row = (await listMembers(cell(), parts, true)).find((one) => one.peerId === peerId)
-      return { peerId, name: nameOf(peerId), draining: on, copies: row?.copies ?? 0 }
+      return describeDrain(peerId, nameOf(peerId), on, await listMembers(cell(), parts, true))
     },
     async setSleeps(member, on) {
       const peerId = await find(cell(), parts, member)
@@ -80,6 +86,13 @@ export function createCellOperations(parts: CellParts): CellOperations {
 async function listMembers(cell: CellService, { pins }: CellParts, stale: boolean): ReturnType<CellService['members']> {
   const [rows, hidden] = [await cell.members({ stale }), await pins?.countHidden?.()]
   return rows.map((row) => ({ ...row, copies: Math.max(0, row.copies - (hidden?.byHolder.get(row.peerId) ?? 0)) }))
+}
+
+function describeDrain(peerId: string, name: string, draining: boolean, rows: CellMemberRow[]): DrainDocument {
+  const drain = { peerId, name, draining, copies: rows.find((one) => one.peerId === peerId)?.copies ?? 0 }
+  if (!draining || !rows.every((one) => one.draining)) return drain
+  const stuck = `No other member takes copies, so those of ${name} stay, and the cell can store nothing new.`
+  return { ...drain, advice: [`${stuck} Invite a full node, or run \`kairos member undrain ${name}\`.`] }
 }
 
 /** Returns one summary if this node has a cell, and none otherwise. */

@@ -28,6 +28,7 @@ const removal = z.strictObject({
     .boolean()
     .exactOptional()
     .describe('Remove it without asking it anything, even if the chain needs it or data is lost'),
+  dryRun: z.boolean().exactOptional().describe('Change nothing, and say what the removal would put at risk'),
 })
 
 export const MAX_OTHERS = 100
@@ -91,6 +92,7 @@ export const labelMember = defineRoute({
   policy: 'admin',
   waitsFor: 'the cell to agree',
   summary: 'Sets a label of a member, or drops it with null.',
+  subject: ['peer', 'key', 'value'],
   params: z.strictObject({
     peer,
     key: z

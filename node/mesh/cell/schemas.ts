@@ -119,7 +119,14 @@ export const removalDocument = member
   .extend({
     reason: z.string(),
     givenUp,
-    advice: z.array(z.string()).exactOptional().describe('What is left to do about a stolen member'),
+    advice: z.array(z.string()).exactOptional().describe('What is left to do'),
+    foreseen: z
+      .object({
+        hasVote: z.boolean(),
+        atRisk: z.array(z.string()).describe('The data that the cell knows would have to be saved or given up'),
+      })
+      .exactOptional()
+      .describe('Present after a dry run, which has removed nothing'),
   })
   .meta({ id: 'RemovalDocument' })
 export type RemovalDocument = z.output<typeof removalDocument>
@@ -128,7 +135,11 @@ export const labelDocument = member
   .meta({ id: 'LabelDocument' })
 export type LabelDocument = z.output<typeof labelDocument>
 export const drainDocument = member
-  .extend({ draining: z.boolean(), copies: count.describe('Number of copies allocated to the member') })
+  .extend({
+    draining: z.boolean(),
+    copies: count.describe('Number of copies allocated to the member'),
+    advice: z.array(z.string()).exactOptional().describe('Present if no other member can take its copies'),
+  })
   .meta({ id: 'DrainDocument' })
 export type DrainDocument = z.output<typeof drainDocument>
 export const sleepsDocument = member

@@ -276,6 +276,8 @@ export class NodeCell implements CellService {
   readonly remove: CellService['remove'] = (...removal) => this.#removals.remove(...removal)
   readonly requireRoster: CellService['requireRoster'] = () => this.roster.start()
   readonly grant: CellService['grant'] = (peerId) => this.#admin.grant(peerId)
+  readonly foresee: CellService['foresee'] = (peerId, terms) => this.#removals.foresee(peerId, terms)
+
   readonly requireMayLeave: CellService['requireMayLeave'] = (terms) => this.#removals.requireMayLeave(terms)
   readonly leave: CellService['leave'] = (how) => this.#removals.leave(how)
   readonly setLabel: CellService['setLabel'] = (peerId, key, value) => this.#admin.setLabel(peerId, key, value)

@@ -126,7 +126,11 @@ export function sleepsText({ name, sleeps, voters }: SleepsDocument): string {
   return printable(marked) + (voters === 2 ? warning : '')
 }
 
-export function removalText({ peerId, name, givenUp, advice = [] }: RemovalDocument): string {
+export function removalText({ peerId, name, givenUp, advice = [], foreseen }: RemovalDocument): string {
+  if (foreseen !== undefined) {
+    const planned = `would remove ${name}${foreseen.hasVote ? ', which has a vote' : ''}`
+    return [planned, ...foreseen.atRisk.map((loss) => `at risk: ${loss}`)].map((line) => printable(line)).join('\n')
+  }
   const removed = `removed ${name === peerId ? peerId : `${name} (${peerId})`}; its key can no longer connect`
   return [removed, ...givenUpLines(givenUp), ...advice].map((line) => printable(line)).join('\n')
 }
@@ -137,8 +141,10 @@ export function grantText({ name }: GrantDocument): string {
   return printable(`${name} has the right issue and may invite`)
 }
 
-export function drainText({ name, draining, copies }: DrainDocument): string {
+export function drainText({ name, draining, copies, advice = [] }: DrainDocument): string {
   if (!draining) return `${printable(name)} is drained no more`
   const left = `${copies} ${copies === 1 ? 'copy' : 'copies'}`
-  return `${printable(name)} is drained: ${left} to move, as kairos members shows`
+  return [`${name} is drained: ${left} to move, as kairos members shows`, ...advice]
+    .map((line) => printable(line))
+    .join('\n')
 }

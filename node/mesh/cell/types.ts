@@ -54,6 +54,8 @@ export interface DepartureGuard {
    * @throws {CodedError} E_MEMBER_ONLY_COPY if data would be lost; for this node also a feature's own code
    */
   clear(peerId: string, terms: Terms): Promise<Clearance>
+  /** Lists what `clear` would have to save or give up, and changes nothing. @throws {CodedError} as `clear` */
+  foresee(peerId: string, terms: Terms): Promise<string[]>
   /** Has the other operators remove this cell, which has no vote. @returns the first failure */
   askToGo(signal: AbortSignal): Promise<unknown>
 }
@@ -89,6 +91,8 @@ export interface CellService extends Service {
    * @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN, E_MEMBER_LAST, E_MEMBER_NEEDED, E_MEMBER_ONLY_COPY, E_TIMEOUT
    */
   remove(peerId: string, reason: string, parting: Parting, hooks: RemovalHooks): Promise<string[]>
+  /** The dry run of `remove`. */
+  foresee(peerId: string, terms: Terms): Promise<NonNullable<RemovalDocument['foreseen']>>
   /** Has the cell store its roster. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN */
   requireRoster(): Promise<void>
   /** Gives a member the right `issue`. @throws CodedError E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_MEMBER_UNKNOWN */
@@ -204,6 +208,7 @@ export interface CellOperations {
     reason: string,
     parting: Exclude<Parting, 'replaced'>,
     signal: AbortSignal,
+    isDryRun?: boolean,
   ): Promise<RemovalDocument>
   /** Gives a member the right `issue`. @throws {CodedError} also E_MEMBER_UNKNOWN */
   grant(member: string): Promise<GrantDocument>

@@ -1,4 +1,5 @@
 // The side of the full node that removes another node, or leaves.
+import { peerIdFromString } from '@libp2p/peer-id'
 import { rosterEntry } from '../../../consensus/cell-state/index.ts'
 import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
@@ -53,6 +54,19 @@ export async function clear(node: NodeContext, peerId: string, { isLost, signal:
     await cancel()
     throw error
   }
+}
+
+/** @see DepartureGuard.foresee */
+export async function foresee(node: NodeContext, peerId: string, { isLost, signal }: Terms): Promise<string[]> {
+  const isRunning = await node.network.libp2p
+    .dial(peerIdFromString(peerId), { signal: anySignal([signal, AbortSignal.timeout(DIAL_MS)]) })
+    .then(Boolean, () => false)
+  const going = { signal, ifStays: new AsyncDisposableStack(), isRunning: false }
+  const inCell = await askFeatures(({ takeOver }) => takeOver?.(node, peerId, going), signal)
+  const losses = [...inCell, ...(isRunning ? [] : suspect(node, peerId, false))]
+  // A node that runs may still save its data.
+  if (losses.length > 0 && !isLost && !isRunning) throw refusalOf(node, peerId, losses)
+  return losses.map(({ message }) => printable(message))
 }
 
 async function ask(node: NodeContext, peerId: string, going: Required<Going>): Promise<Answer> {

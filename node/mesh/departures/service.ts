@@ -3,7 +3,7 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import type { DepartureGuard } from '../cell/index.ts'
 import { askToGo, letGo } from './dismissal.ts'
-import { clear } from './guard.ts'
+import { clear, foresee } from './guard.ts'
 import { handInAll } from './losses.ts'
 import { handIn, letOperatorGo, MAX_LOSS_CHARS, MAX_LOSSES, stay } from './peer-routes.ts'
 
@@ -16,7 +16,11 @@ export function create(node: NodeContext): RunningFeature<DepartureGuard> {
   /** What this node has stopped doing for a removal, by the full node that has asked. */
   const holds = new Map<string, AsyncDisposableStack>()
   return {
-    provides: { clear: (...asked) => clear(node, ...asked), askToGo: (signal) => askToGo(node, signal) },
+    provides: {
+      clear: (...asked) => clear(node, ...asked),
+      foresee: (...asked) => foresee(node, ...asked),
+      askToGo: (signal) => askToGo(node, signal),
+    },
     handlers: [
       servePeer(handIn, async ({ signal }, { peerId }) => {
         const [earlier, ifStays] = [holds.get(peerId), new AsyncDisposableStack()]

@@ -11,6 +11,9 @@ export const NO_QUORUM = 'no-quorum'
 /** The causes of whatever a missing node brings about. */
 const ABSENCE = [NO_QUORUM, 'member-down/', 'peers', 'chain-halted']
 
+/** Stands for the alert that the signal which feeds the chain has stalled, whatever that signal is called. */
+const FEED_STALLED = 'feed-stalled'
+
 /** The warnings of these checks concern how the mesh is set up, and are no incident. Their failures are facts. */
 const OF_SETUP = new Set([
   'cell disk',
@@ -62,21 +65,23 @@ const CAUSES: Readonly<Record<string, readonly string[]>> = {
   'chain quorum': ABSENCE,
   chain: [...ABSENCE, 'chain-quorum'],
   'chain members': ABSENCE,
-  'own report': [...ABSENCE, 'chain', 'cell-reports', 'stalled/default'],
+  'own report': [...ABSENCE, 'chain', 'cell-reports', FEED_STALLED],
   'cell reports': [...ABSENCE, 'chain', 'chain-members'],
-  'chain sites': [...ABSENCE, 'chain-quorum', 'stalled/default'],
-  reports: [...ABSENCE, 'chain-quorum', 'stalled/default'],
+  'chain sites': [...ABSENCE, 'chain-quorum', FEED_STALLED],
+  reports: [...ABSENCE, 'chain-quorum', FEED_STALLED],
   'mesh clock': [...ABSENCE, 'chain-quorum', 'clock'],
   'chain clock': [...ABSENCE, 'chain-quorum', 'clock', 'machine-clock'],
   'machine clock': ['clock'],
   ipns: [NO_QUORUM],
   tasks: [NO_QUORUM],
-  signal: ['stalled/default'],
+  signal: [FEED_STALLED],
   witness: ['rewritten/'],
 }
 
-/** The findings of `doctor` that are incidents. */
-export function findingFacts(findings: readonly Finding[], seenMs: number): Condition[] {
+/** The findings of `doctor` that are incidents. @param feed - the name of the signal that feeds the chain */
+export function findingFacts(findings: readonly Finding[], seenMs: number, feed = 'default'): Condition[] {
+  const causesOf = (check: string): string[] =>
+    (CAUSES[check] ?? []).map((cause) => (cause === FEED_STALLED ? `stalled/${feed}` : cause))
   return findings.flatMap(
     ({ check, ok, message, remedy, actions = [], isRisk, isAdvice, about, waitsFor }): Condition[] => {
       if (waitsFor === 'others') return []
@@ -90,7 +95,7 @@ export function findingFacts(findings: readonly Finding[], seenMs: number): Cond
           action: phrase(remedy, ...actions),
           severity: ok ? 'warning' : 'critical',
           scope: OF_CELL.has(check) || waitsFor === 'you' ? 'cell' : 'node',
-          causes: about?.kind === 'signal' ? [`stalled/${about.name}`] : (CAUSES[check] ?? []),
+          causes: about?.kind === 'signal' ? [`stalled/${about.name}`] : causesOf(check),
           seenMs,
         },
       ]

@@ -19,6 +19,7 @@ export const alert = z
     sinceMs: z.number().describe('When it began, in Unix milliseconds'),
     cause: z.string().nullable().describe('The alert that explains this one and keeps it from firing'),
     isSilenced: z.boolean(),
+    isOver: z.literal(true).exactOptional().describe('Its cause has passed, and it ends unless that returns soon'),
   })
   .meta({ id: 'Alert' })
 export type Alert = z.output<typeof alert>

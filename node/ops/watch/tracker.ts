@@ -44,8 +44,10 @@ export class AlertTracker {
     for (const entry of this.entries.values()) {
       if (present.has(entry.id)) continue
       const isFiring = entry.state === 'firing'
+      delete entry.isOver
       if (isFiring && unknown.has(entry.id)) entry.lastMs = nowMs
-      else if (!isFiring || nowMs - entry.lastMs >= this.#forMs) {
+      else if (isFiring && nowMs - entry.lastMs < this.#forMs) entry.isOver = true
+      else {
         this.entries.delete(entry.id)
         transitions.push({ change: isFiring ? 'resolved' : 'cleared', entry })
       }

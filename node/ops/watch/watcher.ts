@@ -96,7 +96,7 @@ export class Watcher implements Alerts {
     return (this.#examining ??= operations
       .doctor()
       .then((findings) => {
-        this.#findings = findingFacts(findings, clock.now())
+        this.#findings = findingFacts(findings, clock.now(), this.#node.coherence.feed?.name)
         this.#plan = findings.find(({ isDiagnosed, actions }) => isDiagnosed && actions)
       })
       .finally(() => (this.#examining = undefined)))

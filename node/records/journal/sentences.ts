@@ -11,12 +11,23 @@ type Said<Text extends string = AnyText> = readonly [text: Text, ...values: unkn
 
 const shortCid = (cid: unknown): string => `${String(cid).slice(0, 8)}…${String(cid).slice(-6)}`
 const pinOf = ({ name, cid }: Data): string => (name ? `${name} (${shortCid(cid)})` : shortCid(cid))
+const messageIn = (error: unknown): unknown => (error as Data | undefined)?.['message']
 const shortId = (id: unknown): string => String(id).slice(0, 12)
 /** The name of a journal ends in its node's peer id. */
 const ownerOf = (origin: unknown): unknown => String(origin).split('/').at(-1)
 const lengthOf = (square: unknown): string => (typeof square === 'number' ? Math.sqrt(square).toFixed(2) : '-')
 
-/** The sentences of events, by their type and, where a type has several, by their `change` or `state`. */
+const MOVES = {
+  lost: 'The cell began to replace copies that were lost',
+  draining: 'The cell began to move copies off a member that is being drained',
+  below_min: 'The cell began to copy pins that had too few copies',
+  above_max: 'The cell began to drop copies of pins that had too many',
+  everywhere: 'The cell began to copy pins that every member must hold',
+  rebalance: 'The cell began to spread copies more evenly',
+  proof_failed: 'The cell began to replace copies that had failed their proof',
+} as const
+
+/** The sentences of events, by their type and, where a type has several, by their `change`, `state` or `type`. */
 const EVENTS = {
   'node started': () => ['The node started'],
   'node stopped': () => ['The node stopped'],
@@ -42,7 +53,7 @@ const EVENTS = {
   'pin pinned': (data) => ['{0} was pinned on this node', pinOf(data)],
   'pin unpinned': (data) => ['{0} was unpinned on this node', pinOf(data)],
   'pin failed': (data) => ['{0} could not be pinned on this node: {1}', pinOf(data), data['reason']],
-  'pin moved': ({ reason }) => ['Copies of pins were moved: {0}', reason],
+  'pin moved': ({ reason }) => [MOVES[reason as keyof typeof MOVES] ?? 'The cell began to move copies of pins'],
   'pin replaced': () => ['This node took over the whole pinset of its cell'],
   'name set': ({ name, cid }) => ['The name {0} points to {1}', name, shortCid(cid)],
   'name removed': ({ name }) => ['The name {0} was removed', name],
@@ -53,6 +64,13 @@ const EVENTS = {
   'alert firing': ({ text }) => ['An alert fired: {0}', text],
   'alert resolved': ({ text }) => ['An alert ended: {0}', text],
   'alert cleared': ({ text }) => ['A pending alert ended before it fired: {0}', text],
+  'alert silenced': ({ id, text }) => ['The alert {0} was silenced {1}', id, text],
+  'alert unsilenced': ({ id }) => ['The alert {0} is no longer silenced', id],
+  'alert over-budget': ({ id, text }) => ['The alert {0} was held back: {1}', id, text],
+  'signal loop': () => ['The recording of the signal began again'],
+  'signal end': ({ readings }) => ['The signal ended after {0} readings', readings],
+  'signal bad-sample': ({ line, error }) => ['Line {0} of the signal was left out: {1}', line, messageIn(error)],
+  'signal failed': ({ error }) => ['The signal failed: {0}', messageIn(error)],
   collapse: ({ scope, collapsed }) => {
     if (scope === 'mesh')
       return [collapsed ? 'The sensors of the mesh locked' : 'The sensors of the mesh lost their lock']
@@ -84,6 +102,10 @@ const EVENTS = {
   policy: () => ['The policy of the cell was changed'],
   'chaos begun': ({ fault }) => ['An experiment began: {0}', fault],
   'chaos ended': () => ['An experiment ended'],
+  'chaos report': ({ recoverySeconds: seconds }) =>
+    typeof seconds === 'number'
+      ? ['The node recovered from an experiment in {0} s', Math.round(seconds)]
+      : ['The node was not seen to recover from an experiment'],
   'log signed': ({ origin }) => ['This node cosigned the log {0}', origin],
   'log rewritten': ({ origin }) => ['The log {0} was rewritten', origin],
   snapshot: ({ note }) => (note ? ['A memory snapshot was taken: {0}', note] : ['A memory snapshot was taken']),
@@ -150,20 +172,35 @@ const STATES = {
 
 type TextsOf<Table extends Record<string, (...args: never[]) => Said>> = ReturnType<Table[keyof Table]>[0]
 /** The English texts, which are the keys of the page's translations. */
-type Sentence = TextsOf<typeof EVENTS> | TextsOf<typeof OTHERS> | TextsOf<typeof STATES>
+type Sentence =
+  | TextsOf<typeof EVENTS>
+  | TextsOf<typeof OTHERS>
+  | TextsOf<typeof STATES>
+  | NonNullable<ReturnType<typeof describeLabel>>[0]
 type Wording = (text: Sentence, ...values: readonly unknown[]) => string
 
 const inEnglish: Wording = (text, ...values) => text.replace(/\{(\d)\}/g, (_, at) => String(values[Number(at)]))
 
 /** Returns a sentence without its full stop. It may hold peer ids and the text of peers, which the caller must make safe. */
 export function describeEntry({ kind, type, data }: JournalRow, word = inEnglish): string {
-  const keys = kind === 'event' ? [`${type} ${data['change'] ?? data['state']}`, type] : []
+  const keys = kind === 'event' ? [`${type} ${data['change'] ?? data['state'] ?? data['type']}`, type] : []
   const key = keys.find((one) => Object.hasOwn(EVENTS, one)) as keyof typeof EVENTS | undefined
   const route = type.replace('/api/v1/', '')
+  const label = route === 'members/label' ? describeLabel(data['subject']) : undefined
+  const say = ([text, ...values]: Said<Sentence>): string => word(text, ...values)
+  if (label !== undefined) return say(OTHERS.call({ ...data, subject: null }, say(label)))
   // Only the deeds that the page offers are translated. The others stay English, as the node's messages do.
   const what = kind !== 'call' ? type : Object.hasOwn(DEEDS, route) ? word(DEEDS[route] as Sentence) : route
-  const [text, ...values]: Said<Sentence> = key === undefined ? OTHERS[kind](data, what) : EVENTS[key](data)
-  return word(text, ...values)
+  return say(key === undefined ? OTHERS[kind](data, what) : EVENTS[key](data))
+}
+
+/** An entry of an earlier release names only the member. */
+function describeLabel(subject: unknown) {
+  const [, peer, key, value] = /^(\S+) (\S+)(?: (.*))?$/.exec(String(subject)) ?? []
+  if (key === undefined) return undefined
+  return value === undefined
+    ? (['Removing the label {1} of {0}', peer, key] as const)
+    : (['Setting the label {1} of {0} to {2}', peer, key, value] as const)
 }
 
 /** Returns the sentence about the state in which a call happened. */

@@ -12,9 +12,9 @@ const LISTENING_MS = 60_000
 export const SILENT_MS = 600_000
 /** These events occur every second or matter only to live watchers. */
 const UNNOTED = new Set(['coherence', 'epoch', 'gap', 'reminder', 'beat', 'register'])
-/** A removed node that still runs is refused every second, so the same refusal is noted only this often. */
-const REFUSAL_MS = 3_600_000
-const MAX_REFUSALS = 1024
+/** A removed node that still runs is refused every second, and a repair moves many copies. Each is noted only this often. */
+const REPEAT_MS = 3_600_000
+const MAX_REPEATING = 1024
 
 type Sources = Pick<
   NodeContext,
@@ -91,17 +91,27 @@ async function noteEvents(
   signal: AbortSignal,
   note: (type: string, data: Json) => void,
 ): Promise<void> {
-  const refusedAt = new Map<string, number>()
-  const isRepeated = ({ peerId, code, side }: Record<string, unknown>): boolean => {
-    const [key, now] = [`${peerId} ${code} ${side}`, performance.now()]
-    if (now - (refusedAt.get(key) ?? -Infinity) < REFUSAL_MS) return true
-    if (refusedAt.size >= MAX_REFUSALS) refusedAt.clear()
-    refusedAt.set(key, now)
+  const notedAt = new Map<string, number>()
+  const isRepeated = (key: string | undefined): boolean => {
+    if (key === undefined) return false
+    const now = performance.now()
+    if (now - (notedAt.get(key) ?? -Infinity) < REPEAT_MS) return true
+    if (notedAt.size >= MAX_REPEATING) notedAt.clear()
+    notedAt.set(key, now)
     return false
   }
   // Watch from the node's first event, because the journal starts after the other parts.
   for await (const { type, data } of events.watch(0, signal))
-    if (!UNNOTED.has(type) && !(type === 'peer.refused' && isRepeated(data))) note(type, data as Json)
+    if (!UNNOTED.has(type) && !isRepeated(repeatKeyOf(type, data))) note(type, data as Json)
+}
+
+/** Events with the same key say the same. Most events have none. */
+function repeatKeyOf(
+  type: string,
+  { peerId, code, side, change, reason }: Record<string, unknown>,
+): string | undefined {
+  if (type === 'peer.refused') return `${peerId} ${code} ${side}`
+  return type === 'pin' && change === 'moved' ? `moved ${reason}` : undefined
 }
 
 /** Whether the value of a transducer is to be noted with the next entry. */

@@ -1,9 +1,9 @@
 import { html, nothing, type LitElement, type TemplateResult } from 'lit'
-import { refusalOf, type ApiError } from './api.ts'
+import { refusalOf, unshown, type ApiError } from './api.ts'
 import { confirmed, type Question } from './confirm.ts'
 import { PageElement } from './element.ts'
 import { events } from './events.ts'
-import { problem } from './problem.ts'
+import { problem, sentence, withCommands } from './problem.ts'
 import { t } from './words.ts'
 
 interface ActionOptions<T> {
@@ -23,6 +23,8 @@ export type Field = (name: string) => string
 
 /** The actions that the frame shows, because the element that began them is no longer in sight. */
 const carried = new Set<Action>()
+/** The advice of the node that no room has shown. It stays until it is dismissed. */
+const advised = new Set<{ name: string; lines: string[] }>()
 
 /** The button of the click that is being handled. Safari does not focus it, and Enter in a form clicks it too. */
 let pressed: Element | null = null
@@ -115,6 +117,7 @@ export class Action {
     if (carried.has(this) && this.error === undefined) this.#done ??= t('Done.')
     if (!this.#host.isConnected && (this.error ?? this.#done) !== undefined) carried.add(this)
     this.#show()
+    void this.#advise(unshown.splice(0))
     events.dispatchEvent(new Event('acted'))
     return this.error === undefined
   }
@@ -123,6 +126,16 @@ export class Action {
   clear(): void {
     this.error = this.#done = undefined
     carried.delete(this)
+    this.#show()
+  }
+
+  async #advise(advice: string[]): Promise<void> {
+    if (advice.length === 0) return
+    await this.#host.updateComplete
+    const plain = (text: string) => text.replaceAll('`', '').toLowerCase()
+    const shown = plain(`${this.#done} ${this.#host.isConnected && this.#host.textContent}`)
+    const lines = advice.filter((line) => !shown.includes(plain(line)))
+    if (lines.length > 0) advised.add({ name: this.name, lines })
     this.#show()
   }
 
@@ -135,12 +148,24 @@ export class Action {
 /** The frame's part of this. It is always rendered, so that screen readers announce changes. */
 class CarriedActions extends PageElement {
   override render(): TemplateResult {
-    const itemOf = (action: Action) =>
+    const item = (name: string, said: unknown, dismiss?: () => void) =>
       html`<div class="carried">
-        <b><bdi>${action.name}</bdi></b>
-        ${action.isBusy ? html`<p aria-busy="true">${t('Under way…')}</p>` : html`${action.result} <button class="link" @click=${() => action.clear()}>${t('Dismiss')}</button>`}
+        <b><bdi>${name}</bdi></b> ${said}
+        ${dismiss && html`<button class="link" @click=${dismiss}>${t('Dismiss')}</button>`}
       </div>`
-    return html`<div role="status">${[...carried].map(itemOf)}</div>`
+    const actions = [...carried].map((action) =>
+      action.isBusy
+        ? item(action.name, html`<p aria-busy="true">${t('Under way…')}</p>`)
+        : item(action.name, action.result, () => action.clear()),
+    )
+    const advice = [...advised].map((one) =>
+      item(
+        one.name,
+        one.lines.map((line) => html`<p class="watch">${withCommands(sentence(line))}</p>`),
+        () => advised.delete(one) && this.requestUpdate(),
+      ),
+    )
+    return html`<div role="status">${actions}${advice}</div>`
   }
 }
 

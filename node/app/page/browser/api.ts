@@ -52,6 +52,9 @@ export async function get<R extends Route>(path: R['path'], params: GivenParams<
   return (await response.json()) as DocumentOf<R>
 }
 
+/** The advice in the answers to changes. `Action` takes it, so that it is shown even if a room ignores the answer. */
+export const unshown: string[] = []
+
 export async function post<R extends Route>(
   path: R['path'],
   params: GivenParams<R>,
@@ -69,7 +72,11 @@ export async function post<R extends Route>(
       t('Try again when the node is back'),
     )
   })
-  return (await response.json()) as DocumentOf<R>
+  const answer = await response.json()
+  const { advice, warnings, givenUp } = Object(answer) as Record<string, string[] | undefined>
+  if (!(params as { dryRun?: boolean }).dryRun)
+    unshown.push(...(givenUp?.map((loss) => t('Given up: {0}', loss)) ?? []), ...(advice ?? []), ...(warnings ?? []))
+  return answer as DocumentOf<R>
 }
 
 /** All rows of a route that ends by itself. */

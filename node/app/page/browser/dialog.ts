@@ -1,16 +1,16 @@
 import { html, type TemplateResult } from 'lit'
 import { ApiError } from './api.ts'
-import { guard } from './leaving.ts'
+import { guard, holdsSomething } from './leaving.ts'
 import { t } from './words.ts'
 import { PageElement } from './element.ts'
 
-/** A form or question above the room. Escape or a change of the address closes it, and the focus returns. */
+/** A form or question above the room. Escape or a change of the address closes it, unless it has a `guard` that objects. */
 export abstract class Dialog extends PageElement {
   abstract heading(): string
   abstract content(): TemplateResult
   /** Where the dialog was opened; undefined while it is closed. */
   #address: string | undefined
-  readonly #follow = (): void => void (location.hash === this.#address || this.mustStay || this.close())
+  readonly #follow = (): void => void (location.hash === this.#address || holdsSomething(this) || this.close())
 
   constructor() {
     super()
@@ -39,19 +39,19 @@ export abstract class Dialog extends PageElement {
 
   close(): void {
     this.querySelector('dialog')?.close()
-    this.#closed()
+    this.#closed(this.mustStay)
   }
 
-  #closed(): void {
+  #closed(stays: boolean): void {
     const dialog = this.querySelector('dialog')
     if (dialog === null || this.#address === undefined || dialog.open) return
-    if (this.mustStay) return dialog.showModal()
+    if (stays) return dialog.showModal()
     this.#address = undefined
     this.dispatchEvent(new Event('closed'))
   }
 
   override render(): TemplateResult {
-    return html`<dialog aria-labelledby="heading-${this.localName}" @close=${this.#closed}>
+    return html`<dialog aria-labelledby="heading-${this.localName}" @close=${() => this.#closed(holdsSomething(this))}>
       <header role="none">
         <h2 id="heading-${this.localName}">${this.heading()}</h2>
         <button class="link" ?hidden=${this.mustStay} @click=${this.close}>${t('Close')}</button>

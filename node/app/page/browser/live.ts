@@ -24,7 +24,7 @@ const EVERY_MS = 30_000
 
 /**
  * A document that follows the node while its element is on the page. It is read again after events, after every action,
- * and now and then. If a request fails, the last value stays and `error` says why.
+ * and now and then. If a request fails, the last value stays and `error` says why, unless `change` was called.
  */
 export class Live<T> implements ReactiveController {
   value: T | undefined
@@ -36,6 +36,9 @@ export class Live<T> implements ReactiveController {
   #isAsking = false
   #isOutdated = false
   #keptAs: string | undefined
+  /** Counts the calls of `change`. */
+  #question = 0
+  #answered = 0
 
   constructor(host: ReactiveControllerHost, load: (signal: AbortSignal) => Promise<T>, options: LiveOptions = {}) {
     this.#host = host
@@ -50,7 +53,11 @@ export class Live<T> implements ReactiveController {
     const { on, everyMs } = this.#options
     const follows = (on ?? everyMs) !== undefined
     const forget = events.on(on ?? [], () => this.refresh())
-    const told = () => (events.lostSince === undefined ? this.refresh() : this.#recall())
+    const told = () => {
+      if (events.lostSince === undefined) this.refresh()
+      else this.#recall()
+      this.#host.requestUpdate()
+    }
     const poll = () => (follows || this.error !== undefined) && !document.hidden && this.refresh()
     events.addEventListener('change', told, { signal: ended.signal })
     events.addEventListener('acted', poll, { signal: ended.signal })
@@ -69,6 +76,19 @@ export class Live<T> implements ReactiveController {
     this.#isAsking = false
   }
 
+  /** Whether `value` answers the present question. */
+  get isCurrent(): boolean {
+    return this.#answered === this.#question
+  }
+
+  /** Must be called when something else is asked for. The earlier value then stays only while the new one loads. */
+  change(): void {
+    this.#question++
+    if (events.lostSince !== undefined) this.#recall()
+    this.refresh()
+    this.#host.requestUpdate()
+  }
+
   refresh(): void {
     this.#isOutdated = true
     if (!this.#isAsking) void this.#ask(this.#ended.signal)
@@ -78,7 +98,7 @@ export class Live<T> implements ReactiveController {
     this.#isAsking = true
     while (this.#isOutdated && !signal.aborted) {
       this.#isOutdated = false
-      const name = this.#name
+      const [name, question] = [this.#name, this.#question]
       const startedMs = performance.now()
       try {
         const value = await this.#load(signal)
@@ -86,10 +106,12 @@ export class Live<T> implements ReactiveController {
         this.value = value
         this.error = undefined
         this.#keptAs = name
+        this.#answered = question
         if (name !== undefined) keep(name, value)
       } catch (error) {
         if (signal.aborted) return
         if (isAway(error)) this.#recall()
+        else this.#dropOther()
         // The page's frame already reports a node that does not answer.
         const isTold = isAway(error) && this.value !== undefined
         this.error = isTold ? undefined : refusalOf(error)
@@ -107,13 +129,19 @@ export class Live<T> implements ReactiveController {
     return typeof kept === 'function' ? kept() : kept
   }
 
+  #dropOther(): void {
+    if (!this.isCurrent) this.value = this.#keptAs = undefined
+  }
+
   /** Shows the stored value without waiting for an answer that may never come. */
   #recall(): void {
+    this.#dropOther()
     const name = this.#name
     if (name === undefined || name === this.#keptAs) return
     const before = recall<T>(name)
     if (before === undefined) return
     this.#keptAs = name
+    this.#answered = this.#question
     this.value = before.value
     this.#host.requestUpdate()
     events.show(before.at)

@@ -29,7 +29,7 @@ export function inPageWords({ code, message, hint, details }: Refusal): { messag
     return { message: t('The page and its node are of different releases.'), hint: t('Reload the page') }
   if (details?.kind === 'invalid-parameter') {
     const { subject = '' } = details
-    const rest = message.slice(subject.length).replace(/^:(?= (is|must|has) )/, '')
+    const rest = inWords(message.slice(subject.length)).replace(/^:(?= (is|must|has|holds) )/, '')
     return {
       message:
         nameOf(subject.split('.').findLast(labelOf) ?? subject.split('.')[0]!) +
@@ -37,6 +37,14 @@ export function inPageWords({ code, message, hint, details }: Refusal): { messag
     }
   }
   return { message: message.replace(FLAG, (all, flag?: string) => (flag ? nameOf(flag) : all)), hint: adviceOf(hint) }
+}
+
+/** Rewords the validator's own messages. */
+function inWords(rest: string): string {
+  const [, sign, orEqual, limit, unit = ''] = /^: Too \w+: expected \w+ to \w+ ([<>])(=?)(\S+)( \w+)?$/.exec(rest) ?? []
+  if (sign === undefined) return /^: Invalid input: .* undefined$/.test(rest) ? ' is missing' : rest
+  const bound = sign === '<' ? (orEqual ? 'at most' : 'less than') : orEqual ? 'at least' : 'more than'
+  return ` must ${unit ? 'have' : 'be'} ${bound} ${limit}${unit}`
 }
 
 /** Leaves out the clauses about flags and routes for which the page has no field. */

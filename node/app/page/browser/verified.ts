@@ -10,8 +10,9 @@ import { trustingMsIn } from '../../../../consensus/light/trusting-period.ts'
 import { verifyExport, type VerifiedExport } from '../../../../consensus/light/verify-export.ts'
 import type { exportEpoch, showTrust } from '../../../mesh/chain/routes.ts'
 import type { showId, showStatus } from '../../../ops/status/routes.ts'
-import { bytes, get, isAway, refusalOf } from './api.ts'
+import { ApiError, bytes, get, isAway, refusalOf } from './api.ts'
 import { keep, recall } from './kept.ts'
+import { t } from './words.ts'
 import { readTGlobal } from '../../../../consensus/chain/headline.ts'
 
 export interface VerifiedEpoch {
@@ -162,7 +163,13 @@ export async function checkFile(file: Blob): Promise<CheckedFile> {
       recovery: verified.header.recovery,
     }
   } catch (error) {
-    throw refusalOf(error)
+    const refusal = refusalOf(error)
+    if (refusal.code !== 'E_LIGHT_FILE' || refusal.message.includes('later version')) throw refusal
+    throw new ApiError(
+      refusal.code,
+      t('This file is not an exported epoch, or it is damaged.'),
+      t('Get it again from its source'),
+    )
   }
 }
 

@@ -1,14 +1,14 @@
 /** What a restore of the cell can leave behind: folders that are behind their hosts, and folders without an owner. */
 import { generationOf, isLeftBehind, rosterEntry, type Tree } from '../../../../consensus/cell-state/index.ts'
-import { command, phrase } from '../../../../protocols/shared/advice.ts'
+import { command, phrase, suggest } from '../../../../protocols/shared/advice.ts'
 import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
 import type { Loss } from '../../../base/host/departure.ts'
-import { warning, type Finding } from '../../../base/host/findings.ts'
+import { advice, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { namesOf, originOf } from '../../../mesh/cell/index.ts'
 import { copiesOf } from '../../pins/index.ts'
 import { folderRoles, folders } from './commands.ts'
-import { subjectOf } from './records.ts'
+import { listFolderOwners, subjectOf } from './records.ts'
 
 export const isBehindHost = (tree: Tree, id: string): boolean => copiesOf(tree, subjectOf(id)).some(reportsStaleHead)
 
@@ -47,6 +47,27 @@ export function orphansOf(node: NodeContext, leaver?: string): { id: string; ver
     .filter(([id, { isRemoved }]) => !isRemoved && isOrphan(folderRoles.get(tree, id)?.owner))
     .map(([id, { version, at }]) => ({ id, version, at }))
     .toArray()
+}
+
+/** A device that owns the folder warns of this too, but the node that has removed the member may be the only one in use. */
+export function checkRemovedMembers(node: NodeContext): Finding[] {
+  const { membership } = node
+  const { tree } = node.cellState!
+  return listFolderOwners(tree).flatMap(({ id, owners }) => {
+    if (owners.includes(membership.self.peerId) || owners.every((one) => isGone(node, tree, one))) return []
+    const { writer, reader } = folderRoles.get(tree, id)!
+    const short = id.slice(0, 12)
+    return [...owners, ...writer, ...reader]
+      .filter((peerId) => membership.isRevoked(peerId, undefined))
+      .map((peerId) =>
+        advice(
+          'folder keys',
+          `${namesOf(node)(peerId)} was removed from the mesh, but still has the key of folder ${short}`,
+          suggest`run ${command('folder unshare', [short, peerId], { on: 'nodes', if: 'chosen' })} on a device that owns it`,
+          'unshare a folder with a removed node',
+        ),
+      )
+  })
 }
 
 /** Only a person can choose who gets a folder's key, so a node that goes does not pass it on by itself. */

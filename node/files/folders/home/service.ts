@@ -15,7 +15,7 @@ import { Links } from './links.ts'
 import * as routes from './peer-routes.ts'
 import { Pruning } from './pruning.ts'
 import { openForMove, openForRecovery } from './recovery-route.ts'
-import { checkOrphans } from './restored.ts'
+import { checkOrphans, checkRemovedMembers } from './restored.ts'
 import type { FolderRequest } from './schemas.ts'
 import { HomeServer } from './server.ts'
 import { SharedBlocks } from './shared-blocks.ts'
@@ -104,6 +104,6 @@ function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHo
         yield* foldersOpenTo(node, peer?.toString() ?? membership.self.peerId)
       },
     },
-    checks: () => [...upkeep.checks(), ...checkOrphans(node)],
+    checks: () => [...upkeep.checks(), ...checkOrphans(node), ...checkRemovedMembers(node)],
   }
 }

@@ -19,6 +19,7 @@ import type { Leaving, Parting, RemovalHooks, Terms } from '../types.ts'
 import { addressees, certifiedName, hasVote, currentMembers, unknownMember } from './membership-queries.ts'
 import type { CellRoster } from './roster.ts'
 import { listHalfRemoved } from './unfinished.ts'
+import { isPermanentLearner } from './voter-limit.ts'
 import { comesTrue, READ_TIMEOUT_MS, until, waitForJoiner } from './waiting.ts'
 
 /** How long a command waits for the chain to stop counting on a member that need not be waited for, or will sleep. */
@@ -60,12 +61,8 @@ export class Removals {
 
   async remove(peerId: string, reason: string, parting: Parting, hooks: RemovalHooks): Promise<string[]> {
     const { membership, running, roster } = this.#init
-    const { cell, commands } = running()
-    await cell.read(READ_TIMEOUT_MS)
-    this.#requireOwn(peerId)
-    const member = memberOf(this.#tree, peerId)
-    const isMember = member !== undefined && (member.status !== 'removed' || hasVote(cell.configuration, member.id))
-    if (isMember) await this.#requireDispensable(peerId)
+    const { commands } = running()
+    const isMember = await this.#requireRemovable(peerId)
     const isAsked = parting === 'removed' || parting === 'lost'
     return this.#guarded(peerId, isAsked && { isLost: parting === 'lost', signal: hooks.signal }, async () => {
       // A voter may have failed during a long hand-in.
@@ -77,6 +74,13 @@ export class Removals {
       await hooks.settle?.()
       await commands.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
     })
+  }
+
+  async foresee(peerId: string, terms: Terms): Promise<{ hasVote: boolean; atRisk: string[] }> {
+    const isMember = await this.#requireRemovable(peerId)
+    const atRisk = this.#mayHaveData(peerId) ? await (await this.#init.guard()).foresee(peerId, terms) : []
+    // A member that is still joining is about to get its vote.
+    return { hasVote: isMember && !isPermanentLearner(this.#tree, memberOf(this.#tree, peerId)!), atRisk }
   }
 
   async requireMayLeave(terms: Terms): Promise<void> {
@@ -115,6 +119,17 @@ export class Removals {
     await commands.submit(requestOf(memberSleeps, { peerId, on }))
     if (!on) return
     await until(() => !hasVote(cell.configuration, member.id), 'the vote was not handed over yet', HAND_OVER_TIMEOUT_MS)
+  }
+
+  /** Step 1. @returns whether the node is a member of the cell's consensus */
+  async #requireRemovable(peerId: string): Promise<boolean> {
+    const { cell } = this.#init.running()
+    await cell.read(READ_TIMEOUT_MS)
+    this.#requireOwn(peerId)
+    const member = memberOf(this.#tree, peerId)
+    const isMember = member !== undefined && (member.status !== 'removed' || hasVote(cell.configuration, member.id))
+    if (isMember) await this.#requireDispensable(peerId)
+    return isMember
   }
 
   /** @param terms - false if the node is not to be asked @returns what was given up */

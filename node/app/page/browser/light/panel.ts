@@ -1,8 +1,4 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { inviteMember } from '../../../../mesh/membership/routes.ts'
-import type { showPeerOverview } from '../../../../mesh/network/routes.ts'
-import type { showId, showStatus } from '../../../../ops/status/routes.ts'
-import { ApiError, get, post } from '../api.ts'
 import { clock, count, list, plural } from '../format.ts'
 import { Action } from '../action.ts'
 import { sentence } from '../room.ts'
@@ -12,8 +8,8 @@ import type { LightEpoch, LightError, LightState } from './messages.ts'
 import { t } from '../words.ts'
 import { PageElement } from '../element.ts'
 
-const TICKET_S = 300
 const LOOK_MS = 15_000
+const joining = () => import('./joining.ts')
 
 /** This browser as a node of its own. */
 class LightPanel extends PageElement {
@@ -44,12 +40,12 @@ class LightPanel extends PageElement {
     </section>`
   }
 
-  /** Other nodes may have new addresses after a restart. The node that serves this page knows them. */
   async #lookForOthers(): Promise<void> {
     if (performance.now() - this.#lookedMs < LOOK_MS) return
     this.#lookedMs = performance.now()
-    const { own, others } = await forBrowsers().catch(() => ({ own: [], others: [] }))
-    if (own.length > 0) await light.ask({ do: 'meet', addresses: [...own, ...others] }).catch(() => undefined)
+    await joining()
+      .then(({ meetOthers }) => meetOthers())
+      .catch(() => undefined)
   }
 
   #outside(): TemplateResult {
@@ -63,10 +59,11 @@ class LightPanel extends PageElement {
     return html`<p>
         ${t('This browser can join as a light node. It then receives reports directly, and stays in the mesh when this node stops.')}
       </p>
-      ${wrong(why)} ${this.canChange ? this.#doing.button(t('Join with this browser'), join) : nothing}`
+      ${wrong(why)}
+      ${this.canChange ? this.#doing.button(t('Join with this browser'), async () => (await joining()).join()) : nothing}`
   }
 
-  #inside({ name, connected, signals, epoch, problem: why }: LightState): TemplateResult {
+  #inside({ name, peerId, connected, signals, epoch, problem: why }: LightState): TemplateResult {
     const heard = plural(signals, t('signal'), t('signals'))
     return html`<p>
         <b>${name}</b>
@@ -81,7 +78,7 @@ class LightPanel extends PageElement {
         <input name="path" aria-label=${t('CID of a file')} placeholder=${t('CID of a file')} required />
         <button>${t('Fetch')}</button>
       </form>
-      ${this.#doing.button(t('Leave the mesh'), () => light.ask({ do: 'leave' }), { ask: { loss: t('This browser forgets its key, and stops being a node. To be one again, it must join anew.'), verb: t('Leave the mesh') } })}`
+      ${this.#doing.button(t('Leave the mesh'), async () => (await joining()).leave(peerId!, name!), { ask: { loss: t('This browser forgets its key, and stops being a node. To be one again, it must join anew.'), verb: t('Leave the mesh') } })}`
   }
 }
 
@@ -97,34 +94,6 @@ function verified({ height, time, signed, trust, recovery }: LightEpoch): Templa
     <b class="good">${t('Signed by {0} % of the voting power', Math.round(signed * 100))}.</b>
     ${recovery === undefined ? nothing : t('The chain halted after epoch {0}, and its operators recovered it at epoch {1}.', count(recovery.after), count(recovery.height))}
   </p>`
-}
-
-const isForBrowsers = (address: string): boolean => /\/ws(\/p2p\/\w+)?$/.test(address)
-
-/** Where this node and those that it knows listen for browsers. */
-async function forBrowsers(): Promise<{ own: string[]; others: string[] }> {
-  const [{ addresses }, { peers }] = await Promise.all([
-    get<typeof showId>('/api/v1/id', {}),
-    get<typeof showPeerOverview>('/api/v1/peers/overview', { limit: 1000 }),
-  ])
-  const others = peers.flatMap(({ peerId, addresses }) =>
-    addresses.filter(isForBrowsers).map((address) => `${address}/p2p/${peerId}`),
-  )
-  return { own: addresses.filter(isForBrowsers), others }
-}
-
-/** One click: the node signs a ticket, and this browser makes its key and redeems it. */
-async function join(): Promise<void> {
-  const { own, others } = await forBrowsers()
-  if (own.length === 0)
-    throw new ApiError(
-      'E_LISTEN',
-      t('This node does not listen for browsers.'),
-      t('Add /ip4/127.0.0.1/tcp/0/ws to network.listen and restart the node'),
-    )
-  const { chain } = await get<typeof showStatus>('/api/v1/status', {})
-  const { ticket } = await post<typeof inviteMember>('/api/v1/invite', { role: 'light', expiresInSeconds: TICKET_S })
-  await light.ask({ do: 'join', ticket, at: own, addresses: others, checkpoint: `${chain.height}:${chain.cid}` })
 }
 
 customElements.define('light-panel', LightPanel)

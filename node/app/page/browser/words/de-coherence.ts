@@ -94,4 +94,6 @@ export const deCoherence = {
   'not at all': 'gar nicht',
   'The cell takes no readings yet, so they wait on this node.':
     'Die Zelle nimmt noch keine Messwerte an, daher warten sie auf diesem Knoten.',
+  'This node may not see all signals of other nodes. The page of a full node shows them.':
+    'Dieser Knoten darf nicht alle Signale anderer Knoten sehen. Die Seite eines vollen Knotens zeigt sie.',
 } as const

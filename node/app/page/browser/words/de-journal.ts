@@ -76,7 +76,6 @@ export const deJournal = {
   '{0} now shares {1} with this cell': '{0} teilt jetzt {1} mit dieser Zelle',
   'Freeing the released copies of a cell': 'Freigeben der aufgegebenen Kopien einer Zelle',
   'The quarantine of {0} ended': 'Die Quarantäne von {0} ist zu Ende',
-  'Copies of pins were moved: {0}': 'Kopien von Pins wurden verlegt: {0}',
   'This node took over the whole pinset of its cell': 'Dieser Knoten hat alle Pins seiner Zelle neu übernommen',
   'A pending alert ended before it fired: {0}': 'Ein bevorstehender Alarm hat sich erledigt: {0}',
   'The sensors of the mesh locked': 'Die Sensoren des Mesh sind eingerastet',
@@ -172,4 +171,27 @@ export const deJournal = {
   'Removing a signal': 'Entfernen eines Signals',
   'Creating a token': 'Erstellen eines Tokens',
   'Revoking a token': 'Widerrufen eines Tokens',
+  'The cell began to move copies of pins': 'Die Zelle begann, Kopien von Pins zu verlegen',
+  'The cell began to replace copies that were lost': 'Die Zelle begann, verlorene Kopien zu ersetzen',
+  'The cell began to move copies off a member that is being drained':
+    'Die Zelle begann, Kopien von einem Mitglied zu verlegen, das geleert wird',
+  'The cell began to copy pins that had too few copies': 'Die Zelle begann, Pins mit zu wenigen Kopien zu kopieren',
+  'The cell began to drop copies of pins that had too many': 'Die Zelle begann, überzählige Kopien von Pins zu löschen',
+  'The cell began to copy pins that every member must hold':
+    'Die Zelle begann, Pins zu kopieren, die jedes Mitglied halten muss',
+  'The cell began to spread copies more evenly': 'Die Zelle begann, Kopien gleichmäßiger zu verteilen',
+  'The cell began to replace copies that had failed their proof':
+    'Die Zelle begann, Kopien zu ersetzen, deren Nachweis fehlschlug',
+  'The alert {0} was silenced {1}': 'Der Alarm {0} wurde stummgeschaltet ({1})',
+  'The alert {0} is no longer silenced': 'Der Alarm {0} ist nicht mehr stummgeschaltet',
+  'The alert {0} was held back: {1}': 'Der Alarm {0} wurde zurückgehalten: {1}',
+  'The recording of the signal began again': 'Die Aufzeichnung des Signals begann von vorn',
+  'The signal ended after {0} readings': 'Das Signal endete nach {0} Messwerten',
+  'Line {0} of the signal was left out: {1}': 'Zeile {0} des Signals wurde ausgelassen: {1}',
+  'The signal failed: {0}': 'Das Signal ist ausgefallen: {0}',
+  'The node recovered from an experiment in {0} s': 'Der Knoten hat sich in {0} s von einem Versuch erholt',
+  'The node was not seen to recover from an experiment':
+    'Eine Erholung des Knotens von einem Versuch wurde nicht beobachtet',
+  'Removing the label {1} of {0}': 'Entfernen des Etiketts {1} von {0}',
+  'Setting the label {1} of {0} to {2}': 'Setzen des Etiketts {1} von {0} auf {2}',
 } as const

@@ -164,4 +164,17 @@ export const deMesh = {
   'There are no tokens.': 'Es gibt keine Tokens.',
   'This browser forgets its key, and stops being a node. To be one again, it must join anew.':
     'Dieser Browser vergisst seinen Schlüssel und ist kein Knoten mehr. Um wieder einer zu sein, muss er neu beitreten.',
+  'Given up: {0}': 'Aufgegeben: {0}',
+  'No other member takes copies. While {0} is drained, its copies stay, and nothing can be added.':
+    'Kein anderes Mitglied nimmt Kopien an. Solange {0} geleert wird, bleiben seine Kopien, und nichts lässt sich hinzufügen.',
+  'It is removed only if that data can be saved first.':
+    'Er wird nur entfernt, wenn sich diese Daten vorher retten lassen.',
+  '{0} permanently loses its membership. To rejoin, it needs a new key and a ticket.':
+    '{0} verliert für immer seinen Platz im Mesh. Zur Rückkehr braucht er einen neuen Schlüssel und ein Ticket.',
+  'Start {0}, or check the connection': 'Bitte {0} starten oder die Verbindung prüfen',
+  'This browser has left, but the mesh still lists it: {0}':
+    'Dieser Browser ist ausgetreten, aber das Mesh führt ihn noch: {0}',
+  'This file is not an exported epoch, or it is damaged.':
+    'Diese Datei ist keine exportierte Epoche, oder sie ist beschädigt.',
+  'Get it again from its source': 'Bitte erneut von ihrer Quelle holen',
 } as const

@@ -50,4 +50,13 @@ export const dePractice = {
     'Dieser Knoten signiert die Glyphe, und jedes Mitglied des Mesh kann sie lesen.',
   'A breath has two to four numbers, such as 5-5 or 4-7-8.':
     'Ein Atemzug hat zwei bis vier Zahlen, etwa 5-5 oder 4-7-8.',
+  'The glyph {0} and its files are removed from all nodes of this cell.':
+    'Die Glyphe {0} und ihre Dateien werden von allen Knoten dieser Zelle entfernt.',
+  'Remove this glyph…': 'Diese Glyphe entfernen…',
+  'Glyphs added: {0}.': 'Hinzugefügte Glyphen: {0}.',
+  'Somebody has changed or removed this glyph meanwhile.': 'Jemand hat diese Glyphe inzwischen geändert oder entfernt.',
+  'Save again to add yours as a new glyph': 'Erneutes Speichern legt eine neue Glyphe an',
+  'Save again to replace their version': 'Erneutes Speichern ersetzt die andere Fassung',
+  'The node has the session, and lists it when enough nodes of its cell are back.':
+    'Der Knoten hat die Sitzung und zeigt sie, sobald genug Knoten seiner Zelle zurück sind.',
 }

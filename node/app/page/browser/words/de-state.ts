@@ -44,4 +44,7 @@ export const deState = {
   'What you have typed is not saved.': 'Die Eingaben sind nicht gespeichert.',
   Discard: 'Verwerfen',
   'Discard…': 'Verwerfen …',
+  'No key matches these words.': 'Kein Schlüssel passt zu diesen Wörtern.',
+  'Its value now:': 'Der Wert ist jetzt:',
+  'Save again to replace that value': 'Erneutes Speichern ersetzt diesen Wert',
 } as const

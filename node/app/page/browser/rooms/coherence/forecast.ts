@@ -7,7 +7,7 @@ import { get, isAway } from '../../api.ts'
 import { date, duration, shortTime } from '../../format.ts'
 import { keep, recall } from '../../kept.ts'
 import { Live } from '../../live.ts'
-import { problemOfPart, withCommands } from '../../room.ts'
+import { missing, problemOfPart, withCommands } from '../../room.ts'
 import { locale, t } from '../../words.ts'
 import { coverageText, drawBand, endOf, forecastOf, originText, type ShownForecast } from './band.ts'
 import { PlotElement } from './plot-element.ts'
@@ -31,8 +31,16 @@ class ForecastChart extends PlotElement {
     { everyMs: 15_000 },
   )
 
+  /** The list of series outlasts a failed load, so that another one can be chosen. Its forecast must not. */
+  get #forecast(): ShownForecast | undefined {
+    const { name, forecast } = this.#shown.value ?? {}
+    return name === (this.#chosen ?? name) ? forecast : undefined
+  }
+
   override render(): TemplateResult | typeof nothing {
-    const { names = [], name, forecast } = this.#shown.value ?? {}
+    const { names = [], name } = this.#shown.value ?? {}
+    const forecast = this.#forecast
+    const isOther = name !== (this.#chosen ?? name)
     const isIdle = this.isOptional && forecast === undefined && this.#chosen === undefined
     if (name === undefined || isIdle) return problemOfPart(this.#shown.error)
     return html`<section>
@@ -42,8 +50,8 @@ class ForecastChart extends PlotElement {
           ${names.map((one) => html`<option ?selected=${one === name}>${one}</option>`)}
         </select>
       </header>
-      ${problemOfPart(this.#shown.error)}
-      <p class="quiet">
+      ${isOther ? missing(this.#shown.error) : problemOfPart(this.#shown.error)}
+      <p class="quiet" ?hidden=${isOther}>
         ${forecast === undefined ? t('This node has not watched the series long enough for a forecast.') : summaryOf(forecast)}
       </p>
       ${forecast === undefined ? nothing : html`<div class="chart"><div class="forecast-plot"></div></div>`}
@@ -58,13 +66,14 @@ class ForecastChart extends PlotElement {
     this.plot?.destroy()
     this.plot = undefined
     const target = this.querySelector<HTMLElement>('.forecast-plot')
-    const forecast = this.#shown.value?.forecast
+    const forecast = this.#forecast
     if (target !== null && forecast !== undefined) this.plot = plotOf(forecast, target)
   }
 
   #choose({ target }: Event): void {
     this.#chosen = (target as HTMLSelectElement).value
     this.#shown.refresh()
+    this.requestUpdate()
   }
 }
 

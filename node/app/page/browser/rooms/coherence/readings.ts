@@ -65,7 +65,7 @@ class ReadingsSection extends PageElement {
     if (series?.chosen === undefined) return nothing
     const choose = ({ target }: Event): void => {
       series.chosen = (target as HTMLSelectElement).value
-      this.#shown.refresh()
+      this.#shown.change()
     }
     return html`<select aria-label=${t('Series')} @change=${choose}>
       ${series.all.map((one) => html`<option .value=${one} ?selected=${one === series.chosen}>${one}</option>`)}
@@ -123,7 +123,7 @@ class ReadingsSection extends PageElement {
 
   #show(view: number | Range): void {
     this.#view = view
-    this.#shown.refresh()
+    this.#shown.change()
   }
 
   async #save(chart: ReadingsChart): Promise<void> {

@@ -60,7 +60,10 @@ export default class CoherenceRoom extends Room {
     },
     { kept: 'names' },
   )
-  readonly #shown: Live<Shown> = new Live(this, (signal) => this.#load(signal), { kept: 'past', everyMs: 5000 })
+  readonly #shown: Live<Shown> = new Live(this, (signal) => this.#load(signal), {
+    kept: () => (this.#span === undefined ? undefined : `past ${this.#span}`),
+    everyMs: 5000,
+  })
   readonly #forecast = new Live(this, (signal) => forecastOf('own-coherence', signal), { everyMs: 15_000 })
   readonly #signals = new Live(this, (signal) => get<typeof listSignals>('/api/v1/signals', {}, signal), {
     everyMs: 2000,
@@ -81,6 +84,10 @@ export default class CoherenceRoom extends Room {
   readonly #sync = followSync(this)
   readonly #self = readSelf(this)
   readonly #doing = new Action(this)
+
+  get #hearsAll(): boolean {
+    return this.#self.value?.allow?.includes('signal.read') ?? true
+  }
 
   async #load(signal: AbortSignal): Promise<Shown> {
     if (this.#nodes.length === 0) this.#nodes = [(await get<typeof showId>('/api/v1/id', {}, signal)).name]
@@ -117,6 +124,7 @@ export default class CoherenceRoom extends Room {
       </header>
       ${sync === undefined ? missing(this.#sync.error) : html`${problem(this.#sync.error)} ${meshView(sync)}`}
       ${hasRhythm ? this.#history(shown, hasRows, error) : this.#withoutRhythm()} ${problemOfPart(this.#signals.error)}
+      ${this.#hearsAll ? nothing : html`<p class="quiet">${t('This node may not see all signals of other nodes. The page of a full node shows them.')}</p>`}
       ${this.#doing.result} ${signals?.map((signal) => signalView(signal, this.#removal(signal)))}
       <readings-section></readings-section>
       <forecast-chart .isOptional=${!hasRhythm && !signals?.length}></forecast-chart>`
@@ -151,6 +159,7 @@ export default class CoherenceRoom extends Room {
   }
 
   #withoutRhythm(): TemplateResult | typeof nothing {
+    if (this.#self.value === undefined || !this.#hearsAll) return nothing
     if (this.#hasRhythm.value === undefined || this.#signals.value?.signals.length !== 0) return nothing
     return html`<div class="empty">
       ${icon('signal')}
@@ -223,13 +232,12 @@ export default class CoherenceRoom extends Room {
 
   #choose(span: number): void {
     this.#span = span
-    this.#shown.refresh()
+    this.#shown.change()
   }
 
   #toggle(name: string): void {
     this.#nodes = this.#nodes.includes(name) ? this.#nodes.filter((one) => one !== name) : [...this.#nodes, name]
-    this.#shown.refresh()
-    this.requestUpdate()
+    this.#shown.change()
   }
 
   #between(): void {
@@ -246,7 +254,7 @@ export default class CoherenceRoom extends Room {
   #show(range: Range): void {
     this.#span = undefined
     this.#range = range
-    this.#shown.refresh()
+    this.#shown.change()
   }
 
   #saveTable(): void {

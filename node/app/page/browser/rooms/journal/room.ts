@@ -181,7 +181,7 @@ export default class JournalRoom extends Room {
   #show(kind: string, above: JournalRow[] = []): void {
     this.#kind = kind
     this.#above = above
-    this.#rows.refresh()
+    this.#rows.change()
   }
 }
 

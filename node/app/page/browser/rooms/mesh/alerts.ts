@@ -4,21 +4,11 @@ import { post } from '../../api.ts'
 import { date } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Room, sentence, withCommands } from '../../room.ts'
-import type { MeshNode, OverviewData } from './overview.ts'
 import { t } from '../../words.ts'
 
 const SILENCE_S = 7200
 /** Only the first clause of an alert is bold, and only if it is short. */
 const TITLE = /^.{1,60}?(?=[,;] | \(|$)|^.{1,60}?(?=: )/
-
-/** The node holds an alert for a minute after its cause, so that it sends few messages. The page need not wait. */
-export function isOver({ id, kind }: Alert, { status }: OverviewData, nodes: readonly MeshNode[]): boolean {
-  if (kind === 'no-quorum') return status.cells.every(({ hasQuorum, leader }) => hasQuorum && leader !== null)
-  if (kind === 'motion') return !status.waiting?.some(({ about }) => id === `${about?.kind}/${about?.name}`)
-  const isBack = ({ name, cell, isConnected }: MeshNode) =>
-    isConnected && cell === status.cell && id === `${kind}/${name.toLowerCase()}`
-  return kind === 'member-down' && nodes.some(isBack)
-}
 
 export const voteLink = (): TemplateResult => html`<a href="#/chain">${t('See the motion')}</a>`
 

@@ -3,10 +3,11 @@ import type { drainMember, labelMember, removePeer } from '../../../../../mesh/c
 import type { CellMemberRow } from '../../../../../mesh/cell/schemas.ts'
 import { describeRow, formatT } from '../../../../../sensing/coherence/overview/words.ts'
 import { post } from '../../api.ts'
+import { confirmed } from '../../confirm.ts'
 import { Dialog } from '../../dialog.ts'
 import { count, milliseconds } from '../../format.ts'
 import { Action } from '../../action.ts'
-import { ended } from '../../room.ts'
+import { ended, problem } from '../../room.ts'
 import { LANGUAGE } from '../../sync.ts'
 import type { MeshNode } from './overview.ts'
 import { t } from '../../words.ts'
@@ -21,6 +22,8 @@ export interface NodeFacts {
   isOwn: boolean
   /** Whether some pin still waits for a copy. */
   isCopying: boolean
+  /** Whether another member takes copies. */
+  hasHeir: boolean
 }
 
 /** One node: what is known of it, and what its own operator may do with it. */
@@ -34,7 +37,9 @@ export default class NodeDialog extends Dialog {
 
   content(): TemplateResult {
     const { node, member, isOwn } = this.facts
-    if (node === undefined) return html`<p>${t('{0} is no longer in the mesh.', this.name)}</p>`
+    if (node === undefined)
+      return html`<p>${t('{0} is no longer in the mesh.', this.name)}</p>
+        ${problem(this.#doing.error)}`
     // The last report of a member that has stopped is still fresh for a while.
     const sync = member === undefined || node.isConnected ? node.sync : undefined
     const rows: [string, unknown][] = [
@@ -103,36 +108,54 @@ export default class NodeDialog extends Dialog {
 
   #draining({ peerId: peer, draining, copies }: CellMemberRow): TemplateResult {
     const path = (draining ? '/api/v1/members/undrain' : '/api/v1/members/drain') as (typeof drainMember)['path']
+    const { hasHeir } = this.facts
+    const stuck = t(
+      'No other member takes copies. While {0} is drained, its copies stay, and nothing can be added.',
+      this.name,
+    )
+    const ask = draining || hasHeir ? undefined : { loss: stuck, verb: t('Drain') }
     const state = !draining
       ? t('Draining moves its copies to other members before you remove it.')
-      : copies > 0 || this.facts.isCopying
-        ? t('Its copies are moving to other members, and it gets no new ones.')
-        : t('Draining has ended. The other members hold its copies.')
+      : !hasHeir
+        ? stuck
+        : copies > 0 || this.facts.isCopying
+          ? t('Its copies are moving to other members, and it gets no new ones.')
+          : t('Draining has ended. The other members hold its copies.')
     return html`<h3>${t('Copies')}</h3>
       <p class="quiet" role="status">${state}</p>
-      ${this.#doing.button(draining ? t('Stop draining') : t('Drain'), () => post<typeof drainMember>(path, { peer }))}`
+      ${this.#doing.button(draining ? t('Stop draining') : t('Drain'), () => post<typeof drainMember>(path, { peer }), { ask })}`
   }
 
   /** The node refuses a removal that may lose data, and names it. Only then may the person give that data up. */
   #removal({ peerId: peer, name, isConnected }: MeshNode): TemplateResult {
     const { error } = this.#doing
-    const button = (label: string, loss: string, lost: boolean) => {
+    const refused = error?.code === 'E_MEMBER_ONLY_COPY' ? error.message : undefined
+    const verb = t('Remove {0} permanently', name)
+    const button = (label: string, lost: boolean) => {
+      const send = (dryRun: boolean) => post<typeof removePeer>('/api/v1/peers/rm', { peer, lost, dryRun })
       const remove = async () => {
-        await post<typeof removePeer>('/api/v1/peers/rm', { peer, ...(lost && { lost }) })
+        const { hasVote, atRisk } = (await send(true)).foreseen!
+        const data = lost
+          ? [ended(refused!), t('That data will be lost.')]
+          : atRisk.length === 0
+            ? []
+            : [...atRisk.map(ended), t('It is removed only if that data can be saved first.')]
+        if (!(await confirmed({ loss: [...data, lossOf(name, hasVote)].join(' '), verb }))) return undefined
+        await send(false)
         this.close()
+        return t('{0} is no longer in the mesh.', name)
       }
-      const ask = { loss, verb: t('Remove {0} permanently', name) }
-      return this.#doing.button(label, remove, { ask, done: () => t('{0} is no longer in the mesh.', name) })
+      return this.#doing.button(label, remove, { name: verb, class: 'danger', done: (told) => told })
     }
-    const loss = t(
-      '{0} permanently loses its vote and its membership. To rejoin, it needs a new key and a ticket.',
-      name,
-    )
-    const careful = button(t('Remove…'), loss, false)
-    if (error?.code !== 'E_MEMBER_ONLY_COPY') return careful
-    const label = isConnected ? t('Remove it anyway…') : t('It is lost for good…')
-    return html`${careful} ${button(label, `${ended(error.message)} ${t('That data will be lost.')} ${loss}`, true)}`
+    const anyway = isConnected ? t('Remove it anyway…') : t('It is lost for good…')
+    return html`${button(t('Remove…'), false)} ${refused === undefined ? nothing : button(anyway, true)}`
   }
+}
+
+function lossOf(name: string, hasVote: boolean): string {
+  return hasVote
+    ? t('{0} permanently loses its vote and its membership. To rejoin, it needs a new key and a ticket.', name)
+    : t('{0} permanently loses its membership. To rejoin, it needs a new key and a ticket.', name)
 }
 
 function connectionOf({ isSelf, isConnected, link, roundTripMs }: MeshNode): string {

@@ -6,7 +6,8 @@ import type { CoherenceDocument } from '../../../../../sensing/coherence/schemas
 import type { PeerRow } from '../../../../../mesh/network/schemas.ts'
 import type { PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import type { StatusDocument } from '../../../../../ops/status/schemas.ts'
-import { describeWaiting, type Health } from '../../../../../ops/status/health.ts'
+import { describeWaiting, judgeHealth, type Health } from '../../../../../ops/status/health.ts'
+import { events } from '../../events.ts'
 import { count, date, list, plural, shortCid } from '../../format.ts'
 import { LANGUAGE } from '../../sync.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
@@ -27,7 +28,7 @@ export interface OverviewData {
   lacking: readonly PinStatusDocument[] | undefined
   /** Whether further pins may lack a copy. */
   isLackingCut?: boolean
-  firing: readonly Alert[]
+  alerts: readonly Alert[]
   /** The verdict that `doctor` gives too. Without it, as under a narrow token, the notes decide. */
   health?: Health | undefined
   /** The epoch from which this page has verified the chain, unless that is the genesis. */
@@ -126,17 +127,42 @@ export interface Overview {
   notes: Note[]
 }
 
+/** The node holds an alert for a minute after its cause, so that it sends few messages. The page need not wait. */
+function isOver({ id, kind, isOver: hasPassed }: Alert, { status }: OverviewData, nodes: readonly MeshNode[]): boolean {
+  if (hasPassed) return true
+  if (kind === 'no-quorum') return status.cells.every(({ hasQuorum, leader }) => hasQuorum && leader !== null)
+  if (kind === 'motion') return !status.waiting?.some(({ about }) => id === `${about?.kind}/${about?.name}`)
+  const isBack = ({ name, cell, isConnected }: MeshNode) =>
+    isConnected && cell === status.cell && id === `${kind}/${name.toLowerCase()}`
+  return kind === 'member-down' && nodes.some(isBack)
+}
+
+export const firingOf = (known: OverviewData, nodes: readonly MeshNode[]): Alert[] =>
+  known.alerts.filter((alert) => alert.state === 'firing' && !isOver(alert, known, nodes))
+
 /** Whether all is well, in words. */
 export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Overview {
+  if (events.lostSince !== undefined)
+    return {
+      tone: 'bad',
+      title: t('The node does not answer'),
+      notes: [{ tone: 'bad', text: t('Run `{0}`.', 'kairos run') }],
+    }
   const { status, validators } = known
-  const { health } = known
+  const firing = firingOf(known, nodes)
+  const isPast = ({ check }: Health['problems'][number]) =>
+    known.alerts.some((alert) => check === `alert ${alert.id}` && !firing.includes(alert))
+  const health = known.health && judgeHealth(known.health.problems.filter((one) => !isPast(one)))
   const seen = [...absencesOf(known, nodes), ...reachNotes(known), ...pinNotes(known)]
+  // The verdict of the node comes late, because its checks wait for the voters.
+  const missed = missedVoters(known, nodes)
   const notes = [
-    ...(health === undefined ? problemsOf(known) : findingsOf(known, health)),
+    ...missed,
+    ...(health === undefined ? problemsOf(known) : findingsOf(known, health, firing)),
     // No note may sound worse than the verdict.
     ...seen.map((note): Note => (health?.state === 'good' ? { ...note, tone: 'quiet' } : note)),
-    ...waitingOf(known),
-    ...outOfStep(known),
+    ...waitingOf(known, firing),
+    ...outOfStep(known, firing),
     ...beliefOf(known),
   ]
   notes.sort((a, b) => TONES.indexOf(a.tone) - TONES.indexOf(b.tone))
@@ -145,19 +171,32 @@ export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Ove
   const isUncounted = known.isLarge && !known.coherence?.cells.length
   const who = isUncounted ? operators : t('{0} of {1}', plural(sumOf(sizesOf(known)), t('node'), t('nodes')), operators)
   // The alerts stand above this overview, so they need no note.
-  const alerts = known.firing.filter(({ isSilenced }) => !isSilenced).map(({ severity }) => ALERT_TONES[severity])
-  const tones = new Set(health === undefined ? [...notes.map(({ tone }) => tone), ...alerts] : [health.state])
-  if (tones.has('bad')) return { tone: 'bad', notes, title: t('{0}: something is wrong', who) }
+  const alerts = firing.filter(({ isSilenced }) => !isSilenced).map(({ severity }) => ALERT_TONES[severity])
+  const tones = new Set(
+    health === undefined ? [...notes.map(({ tone }) => tone), ...alerts] : [health.state, missed[0]?.tone],
+  )
+  if (tones.has('bad') || (events.noQuorumSince !== undefined && !events.isUnadmitted))
+    return { tone: 'bad', notes, title: t('{0}: something is wrong', who) }
   if (tones.has('watch')) return { tone: 'watch', notes, title: t('{0}, nearly all is well', who) }
   return { tone: 'good', notes, title: t('{0}, all is well', who) }
 }
 
-/** The alerts stand above the overview, so what one of them says is not repeated. */
-function findingsOf({ status: { warnings, caveats = [] }, firing }: OverviewData, { problems }: Health): Note[] {
+function missedVoters({ status: { cells, cell } }: OverviewData, nodes: readonly MeshNode[]): Note[] {
+  const away = nodes.filter((one) => !one.isConnected && one.cell === cell && cells[0]?.voters.includes(one.name))
+  if (away.length === 0) return []
+  const text = t('Start {0}, or check the connection', list(away.map(({ name }) => name)))
+  return [{ tone: 2 * away.length < cells[0]!.voters.length ? 'watch' : 'bad', text }]
+}
+
+/** The alerts stand above the overview, so what one of them says or explains is not repeated. */
+function findingsOf(
+  { status: { warnings, caveats = [] }, alerts }: OverviewData,
+  { problems }: Health,
+  firing: Alert[],
+): Note[] {
+  const told = alerts.filter((alert) => firing.some(({ id }) => id === alert.id || id === alert.cause))
   const isTold = ({ message, about }: Health['problems'][number]) =>
-    firing.some(
-      ({ id, text }) => text.endsWith(message) || (about?.kind === 'signal' && id === `stalled/${about.name}`),
-    )
+    told.some(({ id, text }) => text.endsWith(message) || (about?.kind === 'signal' && id === `stalled/${about.name}`))
   const untold = problems.filter((one) => !isTold(one))
   return [
     ...untold.map(({ check, ok, message, isRisk }): Note => ({
@@ -168,7 +207,7 @@ function findingsOf({ status: { warnings, caveats = [] }, firing }: OverviewData
   ]
 }
 
-function waitingOf({ status: { waiting = [] }, firing }: OverviewData): Note[] {
+function waitingOf({ status: { waiting = [] } }: OverviewData, firing: Alert[]): Note[] {
   const untold = waiting.filter(({ message }) => !firing.some(({ text }) => text.endsWith(message)))
   return untold.map((one) =>
     one.about?.kind === 'motion'
@@ -227,8 +266,10 @@ function pinNotes({ lacking = [] }: OverviewData): Note[] {
 }
 
 /** A node that is out of step reports what it measures, so this is a note and not a fault. */
-function outOfStep({ sync }: OverviewData): Note[] {
-  const rows = sync?.nodes.filter(({ state, reason }) => state === 'out-of-step' || reason === 'stalled') ?? []
+function outOfStep({ sync }: OverviewData, firing: Alert[]): Note[] {
+  const isTold = firing.some(({ id }) => id === `stalled/${sync?.signal}`)
+  const rows =
+    sync?.nodes.filter(({ state, reason }) => state === 'out-of-step' || (reason === 'stalled' && !isTold)) ?? []
   const others = rows.slice(MAX_EXPLAINED).map(({ name }) => name)
   return [
     ...rows.slice(0, MAX_EXPLAINED).map((row) => t('The node {0} is {1}', row.name, describeRow(row, LANGUAGE))),

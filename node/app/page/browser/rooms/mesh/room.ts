@@ -17,11 +17,10 @@ import { ended, isExcluded, missing, problemOfPart, Room, sentence, withCommands
 import { figure, syncFigures } from '../../sync-figures.ts'
 import { followSync, LANGUAGE, toneOf } from '../../sync.ts'
 import '../../light/panel.ts'
-import { isOver, voteLink } from './alerts.ts'
-import './ask.ts'
+import { voteLink } from './alerts.ts'
 import './picture.ts'
 import type NodeDialog from './node.ts'
-import { nodesOf, overviewOf, sizesOf, type OverviewData, type MeshNode, type Overview } from './overview.ts'
+import { firingOf, nodesOf, overviewOf, sizesOf, type OverviewData, type MeshNode, type Overview } from './overview.ts'
 import { isNewcomer } from './steps.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
 import { t } from '../../words.ts'
@@ -78,17 +77,26 @@ export default class MeshRoom extends Room {
     on: ['epoch'],
     restMs: 1000,
   })
-  readonly #alerts = new Live(this, (signal) => get<typeof listAlerts>('/api/v1/alerts', {}, signal), {
-    on: ['alert'],
-    restMs: 2000,
-    everyMs: 60_000,
-  })
-  readonly #health = new Live(this, (signal) => get<typeof showHealth>('/api/v1/health', {}, signal), {
-    on: [...PEERS, 'cell', 'pin', 'signal', 'alert'],
-    restMs: 2000,
-    isCostly: true,
-    everyMs: 15_000,
-  })
+  readonly #alerts = new Live(
+    this,
+    (signal) => get<typeof listAlerts>('/api/v1/alerts', {}, signal).then(withFolderNames),
+    {
+      on: ['alert', 'peer.revoked'],
+      restMs: 2000,
+      isCostly: true,
+      everyMs: 15_000,
+    },
+  )
+  readonly #health = new Live(
+    this,
+    (signal) => get<typeof showHealth>('/api/v1/health', {}, signal).then(withFolderNames),
+    {
+      on: [...PEERS, 'cell', 'pin', 'signal', 'alert'],
+      restMs: 2000,
+      isCostly: true,
+      everyMs: 15_000,
+    },
+  )
   readonly #opening = new Action(this)
   /** The open dialog, which shows what this room knows. */
   #chosen: { peerId: string; dialog: NodeDialog } | undefined
@@ -96,6 +104,11 @@ export default class MeshRoom extends Room {
 
   get #unlisted(): number {
     return unlistedIn(this.#peers.value)
+  }
+
+  /** The question to all nodes stands at the bottom, so the first paint need not wait for its code. */
+  override firstUpdated(): void {
+    import('./ask.ts').catch(() => undefined)
   }
 
   override render(): TemplateResult {
@@ -111,7 +124,7 @@ export default class MeshRoom extends Room {
       validators: this.#validators.value,
       lacking: this.#lacking.value?.statuses,
       isLackingCut: typeof this.#lacking.value?.next === 'string',
-      firing: this.#alerts.value?.alerts.filter(({ state }) => state === 'firing') ?? [],
+      alerts: this.#alerts.value?.alerts ?? [],
       health: this.#health.error === undefined ? this.#health.value : undefined,
       believed: this.#epoch.value?.since ?? null,
       recovery: this.#epoch.value?.recovery,
@@ -121,8 +134,7 @@ export default class MeshRoom extends Room {
     const listed = found === undefined ? nodes : nodesOf({ ...known, peers: found.peers })
     this.#tellDialog([...listed, ...nodes], known)
     const canInvite = this.canChange && status.allow === undefined
-    const firing = known.firing.filter((alert) => !isOver(alert, known, nodes))
-    return html`<alert-list .firing=${firing} .canChange=${this.canChange}></alert-list>
+    return html`<alert-list .firing=${firingOf(known, nodes)} .canChange=${this.canChange}></alert-list>
       ${problemOfPart(this.#alerts.error)}
       <div class="glance">
         <section class="says">${words(overviewOf(known, nodes))}</section>
@@ -155,6 +167,7 @@ export default class MeshRoom extends Room {
       member: this.#members.value?.find((one) => one.peerId === peerId),
       isOwn: this.canChange && status.role === 'full' && node?.cell === status.cell,
       isCopying: lacking?.length !== 0,
+      hasHeir: this.#members.value?.some((one) => one.peerId !== peerId && !one.draining) ?? true,
     }
   }
 
@@ -225,8 +238,7 @@ export default class MeshRoom extends Room {
   #searching(): TemplateResult {
     const search = (event: InputEvent) => {
       this.#search = (event.target as HTMLInputElement).value.trim().toLowerCase()
-      this.#found.refresh()
-      this.requestUpdate()
+      this.#found.change()
     }
     return html`<input
       type="search"
@@ -246,6 +258,13 @@ export default class MeshRoom extends Room {
       await present(dialog, () => (this.#chosen = undefined))
     })
   }
+}
+
+/** Findings may leave the node, so they name a folder by its id. */
+async function withFolderNames<T>(answer: T): Promise<T> {
+  return /folder \w{12}\b/.test(JSON.stringify(answer))
+    ? (await import('./folder-names.ts')).nameFolders(answer)
+    : answer
 }
 
 function peersMatching(search: string, signal: AbortSignal) {

@@ -140,7 +140,8 @@ export default class NodeRoom extends Room {
         placeholder=${t('Search all {0} keys', value?.length ?? '')}
         @input=${this.#searched}
       />
-      ${shown === undefined ? missing(error) : html`<dl class="keys">${shown.map(explained)}</dl>`}`
+      ${shown === undefined ? missing(error) : html`<dl class="keys">${shown.map(explained)}</dl>`}
+      ${shown?.length === 0 && this.#search !== '' ? html`<p class="none">${t('No key matches these words.')}</p>` : nothing}`
   }
 
   #lines(): TemplateResult {

@@ -1,3 +1,4 @@
+import type { GivenParams } from '../../../../../base/http/route.ts'
 import type { addContent } from '../../../../../files/pins/add/add-route.ts'
 import type { addPin, listPins, removePin } from '../../../../../files/pins/routes.ts'
 import type { readContent } from '../../../../../files/content/routes.ts'
@@ -35,30 +36,32 @@ export function meanOf(heard: readonly Heard[]): number | undefined {
   return known.length === 0 ? undefined : known.reduce((sum, { coherence }) => sum + coherence, 0) / known.length
 }
 
-/** Stores the session on this node only, because heart data is private. */
-export async function keep(practice: Practice): Promise<void> {
+/** Stores the session on this node only, because heart data is private. @returns whether its pin waits for the cell */
+export async function keep(practice: Practice): Promise<boolean> {
   const { started, seconds, glyph, source, coherence } = practice
   const { peerId, role } = await get<typeof showId>('/api/v1/id', {})
-  const headers = { 'content-type': 'application/octet-stream' }
-  const body = JSON.stringify({ ...TYPE, schema: 1, ...practice })
-  const path: (typeof addContent)['path'] = '/api/v1/add'
-  const added = await (
-    await send(`${path}${queryOf({ name: NAME, pin: false })}`, { method: 'POST', headers, body })
-  ).text()
-  const [file] = rowsIn<{ cid: string }>(added)
   const mean = meanOf(coherence)
-  await post<typeof addPin>('/api/v1/pins/add', {
-    path: file!.cid,
-    name: glyph.name,
-    metadata: {
-      ...TYPE,
-      started,
-      source,
-      seconds: String(Math.round(seconds)),
-      ...(mean === undefined ? {} : { coherence: mean.toFixed(2) }),
-    },
-    ...(role === 'full' ? { allocations: [peerId], replicationMin: 1, replicationMax: 1 } : { local: true }),
-  })
+  const metadata = {
+    ...TYPE,
+    started,
+    source,
+    seconds: String(Math.round(seconds)),
+    ...(mean === undefined ? {} : { coherence: mean.toFixed(2) }),
+  }
+  const add = async (params: GivenParams<typeof addContent>) => {
+    const headers = { 'content-type': 'application/octet-stream' }
+    const body = JSON.stringify({ ...TYPE, schema: 1, ...practice })
+    const answer = await send(`/api/v1/add${queryOf({ name: NAME, ...params })}`, { method: 'POST', headers, body })
+    return rowsIn<{ cid: string }>(await answer.text())
+  }
+  if (role === 'full') {
+    const here = { allocations: [peerId], replicationMin: 1, replicationMax: 1 }
+    const rows = await add({ pin: true, pinName: glyph.name, makesName: false, metadata, ...here })
+    return rows.some((row) => 'pending' in row)
+  }
+  const [file] = await add({ pin: false })
+  await post<typeof addPin>('/api/v1/pins/add', { path: file!.cid, name: glyph.name, metadata, local: true })
+  return false
 }
 
 export async function sendKept(body: Response): Promise<void> {

@@ -7,6 +7,7 @@ import type {
   listGlyphs,
 } from '../../../../../records/glyphs/routes.ts'
 import type { suggestGlyphs } from '../../../../practice/suggestions/routes.ts'
+import type { removePin } from '../../../../../files/pins/routes.ts'
 import { get, list, post } from '../../api.ts'
 import { Action } from '../../action.ts'
 import { present } from '../../dialog.ts'
@@ -40,7 +41,9 @@ export default class PracticeRoom extends Room {
     kept: () => this.#cid && `glyph ${this.#cid}`,
     restMs: 0,
   })
-  readonly #adding = new Action(this)
+  readonly #doing = new Action(this)
+  /** The chosen glyph as the list has last had it. */
+  #listed: Row | undefined
   readonly #self = readSelf(this)
   /** The glyph that the address named when it was last followed. */
   #linked: string | undefined
@@ -84,9 +87,19 @@ export default class PracticeRoom extends Room {
     if (wanted !== undefined) this.#linked = linked
     const next = wanted ?? (this.#cid === undefined ? rows[0] : undefined)
     if (next !== undefined) this.#choose(next.cid)
+    else this.#followVersion(rows)
     if (this.#awaited === undefined || this.#awaited !== this.#chosen.value?.cid) return
     this.#awaited = undefined
     this.querySelector<PracticeSession>('practice-session')?.begin()
+  }
+
+  /** A glyph that is changed or removed, also in another tab, leaves the list. Its next version usually has its name. */
+  #followVersion(rows: readonly Row[]): void {
+    const listed = (this.#listed = rows.find(({ cid }) => cid === this.#cid) ?? this.#listed)
+    const isWhole = this.#search === '' && this.#glyphs.isCurrent && this.#glyphs.value !== undefined
+    if (listed === undefined || listed.cid !== this.#cid || rows.includes(listed) || !isWhole || this.#isPractising)
+      return
+    this.#choose((rows.find(({ name }) => name === listed.name) ?? rows[0])?.cid)
   }
 
   /** A session with another glyph gives way when the gathering begins, and not before. */
@@ -106,7 +119,7 @@ export default class PracticeRoom extends Room {
 
   override render(): TemplateResult {
     const { value: rows, error } = this.#glyphs
-    const document = this.#chosen.value
+    const document = this.#chosen.isCurrent ? this.#chosen.value : undefined
     return html`<div
       class="practice ${this.#isPractising ? 'on' : ''}"
       @dragover=${(event: DragEvent) => event.preventDefault()}
@@ -123,7 +136,7 @@ export default class PracticeRoom extends Room {
       </header>
       <practice-gatherings @cue=${this.#follow}></practice-gatherings>
       ${rows === undefined ? missing(error) : html`${problem(error)} ${this.#glyphList(rows)}`} ${this.#glyph()}
-      ${this.#canPin && rows !== undefined ? this.#writing(document) : nothing}
+      ${this.#canPin && rows !== undefined ? this.#writing(document, rows) : nothing} ${this.#doing.result}
       <practice-reminders
         .canChange=${this.canChange}
         .chosen=${document && { cid: document.cid, name: document.glyph.name }}
@@ -132,12 +145,29 @@ export default class PracticeRoom extends Room {
     </div>`
   }
 
-  #writing(chosen: GlyphDocument | undefined): TemplateResult {
+  #writing(chosen: GlyphDocument | undefined, rows: readonly Row[]): TemplateResult {
     const write = (before?: GlyphDocument) => () => present(new GlyphDialog(before, (cid) => this.#choose(cid)))
     return html`<p class="actions">
       <button @click=${write()}>${t('Write a glyph')}</button>
-      ${chosen && html`<button @click=${write(chosen)}>${t('Change this glyph')}</button>`}
+      ${chosen && html`<button @click=${write(chosen)}>${t('Change this glyph')}</button> ${this.#removal(chosen)}`}
+      ${rows.length === 0 ? nothing : this.#included('')}
     </p>`
+  }
+
+  #removal({ cid, glyph: { name } }: GlyphDocument): TemplateResult {
+    const loss = t('The glyph {0} and its files are removed from all nodes of this cell.', name)
+    return this.#doing.button(t('Remove this glyph…'), () => post<typeof removePin>('/api/v1/pins/rm', { path: cid }), {
+      ask: { loss, verb: t('Remove permanently') },
+      done: () => t('{0} is deleted.', name),
+    })
+  }
+
+  #included(look: string): TemplateResult {
+    const add = () => post<typeof addIncludedGlyphs>('/api/v1/glyphs/add-included', {})
+    return this.#doing.button(t('Add the included glyphs'), add, {
+      class: look,
+      done: ({ added }) => t('Glyphs added: {0}.', added.length),
+    })
   }
 
   #glyphList(rows: readonly Row[]): TemplateResult {
@@ -165,19 +195,17 @@ export default class PracticeRoom extends Room {
   }
 
   #empty(): TemplateResult {
-    const add = () => post<typeof addIncludedGlyphs>('/api/v1/glyphs/add-included', {})
     return html`<div class="empty">
       <p>
         ${t('There are no glyphs here yet.')} ${t('A glyph is a short breathing exercise. Twelve come with Kairos.')}
       </p>
-      ${this.#canPin ? this.#adding.button(t('Add the included glyphs'), add, { class: 'main' }) : nothing}
-      ${this.#adding.result}
+      ${this.#canPin ? this.#included('main') : nothing}
     </div>`
   }
 
   #glyph(): TemplateResult | typeof nothing {
     const { value: document, error } = this.#chosen
-    if (document === undefined) return problem(error)
+    if (document === undefined) return this.#cid === undefined ? nothing : missing(error)
     if (this.#guidance?.of !== document) this.#guidance = { of: document, element: guidanceOf(document.glyph.guidance) }
     const { name, harmony, languages } = document.glyph
     const about = html`<article lang=${languages?.[0] ?? nothing} dir="auto">
@@ -186,6 +214,7 @@ export default class PracticeRoom extends Room {
     </article>`
     return html`${problem(error)}
       <practice-session
+        ?inert=${document.cid !== this.#cid}
         .document=${document}
         .about=${about}
         .canChange=${this.canChange}
@@ -194,9 +223,11 @@ export default class PracticeRoom extends Room {
       ></practice-session>`
   }
 
-  #choose(cid: string): void {
-    this.#cid = cid
-    this.#chosen.refresh()
+  #choose(cid: string | undefined): void {
+    if (cid !== this.#cid) {
+      this.#cid = cid
+      this.#chosen.change()
+    }
     this.#showChosen()
   }
 
@@ -209,7 +240,7 @@ export default class PracticeRoom extends Room {
 
   #searched(event: InputEvent): void {
     this.#search = (event.target as HTMLInputElement).value.trim()
-    this.#glyphs.refresh()
+    this.#glyphs.change()
   }
 
   #practising({ detail }: CustomEvent<boolean>): void {

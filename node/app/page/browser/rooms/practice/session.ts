@@ -222,7 +222,7 @@ class PracticeSession extends PageElement {
       <p><bdi>${glyph.name}</bdi>, ${duration(seconds)}. ${found}</p>
       ${swingOf(practice)} ${curve(coherence, undefined)}
       <div class="line">
-        ${this.canKeep ? this.#keeping.button(t('Keep it'), () => this.#keep(practice)) : nothing}
+        ${this.canKeep ? this.#keeping.button(t('Keep it'), () => this.#keep(practice), { done: (waits) => (waits ? t('The node has the session, and lists it when enough nodes of its cell are back.') : undefined) }) : nothing}
         ${this.#keeping.button(t('Forget it'), async () => this.#forget(practice), { ask })}
       </div>
       ${this.canKeep ? html`<p class="quiet">${t('Saved sessions are stored on this node only. The other nodes of its cell can read them.')}</p>` : nothing}
@@ -325,12 +325,13 @@ class PracticeSession extends PageElement {
     })
   }
 
-  async #keep(practice: Practice): Promise<void> {
-    await keep(practice).catch((error: unknown) => {
+  async #keep(practice: Practice): Promise<boolean | void> {
+    const waits = await keep(practice).catch((error: unknown) => {
       if (!isAway(error)) throw error
       return outbox.add('session', practice.glyph.name, new Blob([JSON.stringify(practice)]))
     })
     this.#forget(practice)
+    return waits
   }
 
   #forget(practice: Practice): void {

@@ -1,20 +1,23 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { breathText, parseBreath } from '../../../../../records/glyphs/breath.ts'
-import type { addGlyph, GlyphDocument } from '../../../../../records/glyphs/routes.ts'
+import type { addGlyph, GlyphDocument, listGlyphs } from '../../../../../records/glyphs/routes.ts'
 import type { GlyphDraft } from '../../../../../records/glyphs/schema.ts'
 import type { Field } from '../../action.ts'
-import { ApiError, post, queryOf, rowsIn, send } from '../../api.ts'
+import { ApiError, list, post, queryOf, rowsIn, send } from '../../api.ts'
 import { FormDialog } from '../../form-dialog.ts'
 import { t } from '../../words.ts'
 
 /** Writes a new glyph, or the next version of one. */
 export class GlyphDialog extends FormDialog {
   readonly #before: GlyphDocument | undefined
+  /** The version that a save replaces. It follows what somebody else has saved, once the person has been told. */
+  #replaces: string | undefined
   readonly #saved: (cid: string) => void
 
   constructor(before: GlyphDocument | undefined, saved: (cid: string) => void) {
     super()
     this.#before = before
+    this.#replaces = before?.cid
     this.#saved = saved
   }
 
@@ -69,8 +72,25 @@ export class GlyphDialog extends FormDialog {
       frequency,
       media: await this.#media(field),
     } as GlyphDraft
-    const replaces = this.#before && { replaces: this.#before.cid }
-    this.#saved((await post<typeof addGlyph>('/api/v1/glyphs/add', { glyph, ...replaces })).cid)
+    const added = await post<typeof addGlyph>('/api/v1/glyphs/add', { glyph, replaces: this.#replaces }).catch(
+      async (error: ApiError) => {
+        throw error.code === 'E_PIN_UNKNOWN' && this.#replaces !== undefined ? await this.#overtaken(error) : error
+      },
+    )
+    this.#saved(added.cid)
+  }
+
+  async #overtaken({ code }: ApiError): Promise<ApiError> {
+    const { name } = this.#before!.glyph
+    const rows = await list<typeof listGlyphs>('/api/v1/glyphs', { name })
+    this.#replaces = rows.find((row) => row.name === name)?.cid
+    return new ApiError(
+      code,
+      t('Somebody has changed or removed this glyph meanwhile.'),
+      this.#replaces === undefined
+        ? t('Save again to add yours as a new glyph')
+        : t('Save again to replace their version'),
+    )
   }
 
   /** A chosen file replaces the one of the same name. The glyph's pin keeps the files, so they get no pins of their own. */

@@ -1,5 +1,5 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type { cancelJob, JobDocument, jobLogs, listJobs } from '../../../../../compute/jobs/routes.ts'
+import type { cancelJob, JobDocument, jobLogs, listJobs, showJob } from '../../../../../compute/jobs/routes.ts'
 import { Action } from '../../action.ts'
 import { get, list, post } from '../../api.ts'
 import { Dialog, present } from '../../dialog.ts'
@@ -63,7 +63,8 @@ class JobDialog extends Dialog {
     async (signal) => {
       const logs = await get<typeof jobLogs>('/api/v1/jobs/logs', { id: this.#job.id }, signal)
       const stdout = logs.result === null ? undefined : await open(placeAt(`${logs.result}/stdout`), signal)
-      return { ...logs, stdout: stdout?.self }
+      const job = await get<typeof showJob>('/api/v1/jobs/status', { id: this.#job.id }, signal)
+      return { ...logs, job, stdout: stdout?.self }
     },
     { everyMs: 2000 },
   )
@@ -78,10 +79,11 @@ class JobDialog extends Dialog {
   content(): TemplateResult {
     const { value, error } = this.#output
     if (value === undefined) return html`${missing(error)}`
-    const { state, stdout, stderr, result } = value
-    const { exitCode } = this.#job
+    const { stdout, stderr, result } = value
+    const { state, exitCode, reason } = value.job
     return html`${problem(error)}
       <p>${STATES[state]}${exitCode ? ` · ${t('Exit code {0}', exitCode)}` : nothing}</p>
+      ${reason === null ? nothing : html`<p>${sentence(reason)}</p>`}
       ${stdout?.size ? html`<content-view .entry=${stdout}></content-view>` : html`<p class="quiet">${t('The job has printed no result.')}</p>`}
       ${
         stderr === ''

@@ -11,7 +11,7 @@ import { tableOf } from '../../table.ts'
 import { t } from '../../words.ts'
 import { watchKeys } from './key-watch.ts'
 import { pager } from './pager.ts'
-import { deleteButton, editButton, valueText } from './value.ts'
+import { deleteButton, editButton, valueText, type Seen } from './value.ts'
 
 const PAGE = 50
 const SHOWN_CHANGES = 20
@@ -45,11 +45,10 @@ class KeyList extends Room {
 
   override render(): TemplateResult {
     const { value, error } = this.#page
-    const write = (key: string, value: string) => post<typeof putKey>('/api/v1/kv/put', { key, value, was: null })
     const title = t('Add a key')
     return html`<header class="head">
         <h2>${t('Keys')}</h2>
-        ${this.canChange && may(this.#self.value, 'kv.write') ? editButton(title, { title, key: this.#prefix, write }) : nothing}
+        ${this.canChange && may(this.#self.value, 'kv.write') ? editButton(title, { title, key: this.#prefix, ...ABSENT, reread }) : nothing}
       </header>
       <p class="quiet">${t('Applications store keys in the cell, whose members agree on every write.')}</p>
       <input
@@ -84,26 +83,23 @@ class KeyList extends Room {
     return tableOf([t('Key'), t('Value'), t('Revision'), t('Lifetime')], rows, [t('Revision'), t('Lifetime')])
   }
 
-  /** Both apply only to the revision that is shown, and a changed key keeps its lifetime. */
-  #controls({ key, value, modRevision: ifRevision, lease, expires }: Entry): TemplateResult | typeof nothing {
+  /** Both apply only to the revision that is shown. */
+  #controls(entry: Entry): TemplateResult | typeof nothing {
+    const { key, value, modRevision: ifRevision } = entry
     const [name, text] = [textOf(key), textOf(value)]
     if (!this.canChange || !mayFor(this.#self.value, 'kv.write', name)) return nothing
     const seen = { key, ifRevision, encoding: 'base64' } as const
-    const write = (_: string, next: string) => {
-      const ttl = expires && Math.max(1, Math.round((Date.parse(expires) - Date.now()) / 1000))
-      const lifetime = lease ? { lease } : ttl ? { ttl } : {}
-      return post<typeof putKey>('/api/v1/kv/put', { ...seen, ...lifetime, value: base64Of(next) })
-    }
+    const editing = { title: t('Change {0}', name), key: name, ...seenIn(entry), reread: () => read(key) }
     const isText = base64Of(text) === value
     return html`<span class="controls">
-      ${isText ? editButton(t('Change…'), { title: t('Change {0}', name), key: name, value: text, write }) : nothing}
+      ${isText ? editButton(t('Change…'), editing) : nothing}
       ${deleteButton(this.#deleting, name, () => post<typeof deleteKeys>('/api/v1/kv/delete', seen))}
     </span>`
   }
 
   readonly #show = (cursors: string[]): void => {
     this.#cursors = cursors
-    this.#page.refresh()
+    this.#page.change()
   }
 
   #log(): TemplateResult {
@@ -138,6 +134,32 @@ class KeyList extends Room {
     })
   }
 }
+
+const ABSENT: Seen = { write: (key, value) => post<typeof putKey>('/api/v1/kv/put', { key, value, was: null }) }
+
+/** A changed key keeps its lifetime. */
+function seenIn({ key, value, modRevision: ifRevision, lease, expires }: Entry): Seen {
+  const write = (_: string, next: string) => {
+    const ttl = expires && Math.max(1, Math.round((Date.parse(expires) - Date.now()) / 1000))
+    const lifetime = lease ? { lease } : ttl ? { ttl } : {}
+    return post<typeof putKey>('/api/v1/kv/put', {
+      key,
+      ifRevision,
+      encoding: 'base64',
+      ...lifetime,
+      value: base64Of(next),
+    })
+  }
+  return { value: textOf(value), write }
+}
+
+/** @param key - in base64 */
+async function read(key: string): Promise<Seen> {
+  const { entries } = await get<typeof listKeys>('/api/v1/kv/list', { prefix: key, limit: 1, encoding: 'base64' })
+  return entries[0]?.key === key ? seenIn(entries[0]) : ABSENT
+}
+
+const reread = (key: string): Promise<Seen> => read(base64Of(key))
 
 function base64Of(text: string): string {
   return btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(''))

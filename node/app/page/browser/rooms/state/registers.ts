@@ -1,6 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type {
   createSpace,
+  getRegister,
   listRegisters,
   listSpaces,
   observeRegister,
@@ -16,7 +17,7 @@ import { may, readSelf } from '../../rights.ts'
 import { missing, problem, Room } from '../../room.ts'
 import { t } from '../../words.ts'
 import { pager } from './pager.ts'
-import { deleteButton, editButton, valueText } from './value.ts'
+import { deleteButton, editButton, valueText, type Seen } from './value.ts'
 
 const PAGE = 50
 
@@ -52,14 +53,16 @@ class RegisterList extends Room {
     const title = t('Add a register')
     const heading = html`<header class="head">
         <h2>${t('Registers')}</h2>
-        ${canWriteHere ? editButton(title, { title, key: `${space.name}/`, write: writeOver('none') }) : nothing}
+        ${canWriteHere ? editButton(title, { title, key: `${space.name}/`, write: writeOver('none'), reread }) : nothing}
       </header>
       <p class="quiet">
         ${t('Several cells can write a register, even offline. Concurrent values stay until somebody chooses one.')}
       </p>
-      ${this.#doing.result}`
+      ${canWrite && value !== undefined ? this.#spaceForm() : nothing} ${this.#doing.result}`
     if (value === undefined) return html`${heading} ${missing(error)}`
-    if (space === undefined) return html`${heading} ${this.#withoutSpace(canWrite)}`
+    if (space === undefined)
+      return html`${heading}
+        <p class="none">${t('Registers belong to a space, and this node has none yet.')}</p>`
     const shown = registers.slice(0, PAGE)
     const last = registers.length > PAGE ? shown.at(-1)!.key : undefined
     return html`${heading}
@@ -77,16 +80,17 @@ class RegisterList extends Room {
       <p class="line">${pager(this.#cursors, last, (cursors) => this.#show(cursors))}</p>`
   }
 
-  #withoutSpace(canWrite: boolean): TemplateResult {
-    const create = this.#doing.submit((field) =>
-      post<typeof createSpace>('/api/v1/spaces/create', { name: field('name') }),
-    )
-    const form = html`<form class="line" @submit=${create}>
+  #spaceForm(): TemplateResult {
+    const create = this.#doing.submit(async (field, form) => {
+      await post<typeof createSpace>('/api/v1/spaces/create', { name: field('name') })
+      form.reset()
+      this.#chosen = field('name')
+      this.#show([])
+    })
+    return html`<form class="line" @submit=${create}>
       <input name="name" aria-label=${t('Name of the space')} placeholder=${t('Name of the space')} required />
       <button>${t('Create a space')}</button>
     </form>`
-    return html`<p class="none">${t('Registers belong to a space, and this node has none yet.')}</p>
-      ${canWrite ? form : nothing}`
   }
 
   /** The node refuses each change if a value has arrived that the person has not seen. */
@@ -97,7 +101,7 @@ class RegisterList extends Room {
         () => post<typeof observeRegister>('/api/v1/registers/observe', { key, rule: 'pick', pick, was }),
         { ask: { loss: t('The other values of {0} are lost.', key), verb: t('Keep this value') }, class: '' },
       )
-    const editing = { title: t('Change {0}', key), key, value: values[0]?.value ?? '', write: writeOver(was) }
+    const editing = { title: t('Change {0}', key), key, value: values[0]?.value ?? '', write: writeOver(was), reread }
     const controls = html`<span class="controls">
       ${editButton(t('Change…'), editing)}
       ${deleteButton(this.#doing, key, () => post<typeof removeRegister>('/api/v1/registers/rm', { key, was }))}
@@ -131,11 +135,17 @@ class RegisterList extends Room {
 
   #show(cursors: string[]): void {
     this.#cursors = cursors
-    this.#found.refresh()
+    this.#found.change()
   }
 }
 
 const writeOver = (was: string) => (key: string, value: string) =>
   post<typeof setRegister>('/api/v1/registers/set', { key, value, was })
+
+async function reread(key: string): Promise<Seen> {
+  const { version, values } = await get<typeof getRegister>('/api/v1/registers/get', { key })
+  const texts = values.flatMap(({ value }) => value ?? [])
+  return { value: texts.length === 0 ? undefined : texts.join('\n'), write: writeOver(version) }
+}
 
 customElements.define('register-list', RegisterList)

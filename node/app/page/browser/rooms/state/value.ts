@@ -1,5 +1,6 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { Action, Field } from '../../action.ts'
+import { ApiError } from '../../api.ts'
 import { present } from '../../dialog.ts'
 import { FormDialog } from '../../form-dialog.ts'
 import { count } from '../../format.ts'
@@ -19,18 +20,26 @@ export function valueText(value: string): TemplateResult {
   </details>`
 }
 
-interface Editing {
+/** A key as the node had it when it was read. */
+export interface Seen {
+  /** Undefined if the key has no value. */
+  value?: string | undefined
+  /** The node refuses this if the key has changed since. */
+  write(key: string, value: string): Promise<unknown>
+}
+
+interface Editing extends Seen {
   title: string
   /** The key of a new value, as far as it is known. An existing key cannot be changed. */
   key: string
-  /** Undefined for a new key. */
-  value?: string
-  write(key: string, value: string): Promise<unknown>
+  reread(key: string): Promise<Seen>
 }
 
 /** Writes a key or a register. */
 class ValueDialog extends FormDialog {
   declare editing: Editing
+  /** What somebody else has written meanwhile. Once it is shown, it may be replaced. */
+  #theirs: (Seen & { key: string }) | undefined
 
   heading = (): string => this.editing.title
 
@@ -41,13 +50,19 @@ class ValueDialog extends FormDialog {
       </label>
       <label class="field">
         ${t('Value')} <textarea name="value" rows="5" .value=${value ?? ''} spellcheck="false"></textarea>
-      </label>`
+      </label>
+      ${this.#theirs && html`<div>${t('Its value now:')} ${this.#theirs.value === undefined ? t('none') : valueText(this.#theirs.value)}</div>`}`
   }
 
-  protected save(field: Field): Promise<unknown> {
+  protected async save(field: Field): Promise<void> {
     // A field of one line drops the line ends of a key.
-    const { key, value } = this.editing
-    return this.editing.write(value === undefined ? field('key') : key, field('value'))
+    const key = this.editing.value === undefined ? field('key') : this.editing.key
+    const seen = this.#theirs?.key === key ? this.#theirs : this.editing
+    await seen.write(key, field('value')).catch(async (error: ApiError) => {
+      if (error.code !== 'E_KV_CHANGED' && error.code !== 'E_REG_CHANGED') throw error
+      this.#theirs = { ...(await this.editing.reread(key)), key }
+      throw new ApiError(error.code, error.message, t('Save again to replace that value'))
+    })
   }
 }
 
