@@ -123,9 +123,13 @@ describe('the page as a light node', function () {
     await sees(/connected to 2 nodes/)
   })
 
-  it('forgets its key when it leaves', async () => {
+  it('forgets its key when it leaves, and is no longer listed', async () => {
     await looking.confirm(looking.page.getByRole('button', { name: 'Leave the mesh' }))
     await sees(/This browser can join as a light node/)
     assert.isNull(await looking.page.evaluate(`localStorage.getItem('kairos-light')`))
+    await looking.page
+      .locator('mesh-room .nodes')
+      .getByText(/^browser-/)
+      .waitFor({ state: 'detached' })
   })
 })

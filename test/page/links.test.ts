@@ -53,6 +53,9 @@ describe('a link to one file, in a browser', () => {
     const url = await owner.page.locator('links-dialog code').innerText()
     const revoke = owner.page.getByRole('button', { name: 'Revoke the link to film.mp4' })
     await revoke.waitFor()
+    await owner.page.keyboard.press('Escape')
+    await owner.page.evaluate('new Promise(requestAnimationFrame)')
+    await owner.page.getByText('it is shown only once').waitFor()
     await owner.inspect('link-made')
 
     const sent: Promise<string>[] = []

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { writeTree } from '../helpers/content/gateway.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
+import { MainsSensors } from '../helpers/sensing/mains-sensors.ts'
 import { Looking, serve } from './browser.ts'
 
 const env = { KAIROS_API_PORT: '0', KAIROS_WATCH_FOR_S: '1', KAIROS_WATCH_STEP_S: '1' }
@@ -23,10 +24,10 @@ async function join(name: string, role: string) {
   return stage.run(name, env)
 }
 
-async function open(): Promise<void> {
+async function open(more = {}): Promise<void> {
   stage = await Stage.open()
   await did('init', '--name', 'one', '--profile', 'test')
-  await serve(stage, 'one', env)
+  await serve(stage, 'one', { ...env, ...more })
   looking = await Looking.at((await did('ui', '--no-open')).trim())
 }
 
@@ -36,7 +37,7 @@ async function close(): Promise<void> {
 }
 
 describe('what the page of one node says', () => {
-  before(open)
+  before(() => open())
   after(close)
 
   it('asks before the last holder of copies is drained, and does not say that they move', async () => {
@@ -224,12 +225,8 @@ describe('what the page says about other nodes', function () {
 
   it('tells the removed node so in plain words', async () => {
     await visit('laptop', 'mesh')
-    await heading(/something is wrong/).waitFor()
-    for (const room of ['Mesh', 'Content', 'Data', 'Practice', 'Chain']) {
-      await enter(room)
-      await looking.page.waitForTimeout(2500)
-      console.log(await looking.page.locator('main').innerText())
-    }
+    await heading('This node was removed from the mesh').waitFor()
+    assert.doesNotMatch(await looking.page.locator('mesh-room').innerText(), /E_CERT/)
   })
 
   it('says at once which voter to start, and lets a session wait for it', async () => {
@@ -245,10 +242,27 @@ describe('what the page says about other nodes', function () {
     await sees('Start two, or check the connection.')
     await heading(/something is wrong/).waitFor()
     await looking.page.locator('.alert').first().waitFor()
-    console.log(await looking.page.locator('main').innerText())
     await stage.run('two', env)
     await looking.page.locator('.alert').first().waitFor({ state: 'hidden' })
     await enter('Practice')
     await heading('Sessions on this node').waitFor()
+  })
+})
+
+describe('the page while the signal that feeds the chain has stalled', () => {
+  before(() => open())
+  after(close)
+
+  it('tells it once', async () => {
+    const two = await join('two', 'full')
+    const sensors = new MainsSensors(stage)
+    await sensors.add('one', 0)
+    await sensors.add('two', 0)
+    await sees(/Comparing.*mains/)
+    await looking.page.waitForTimeout(8000)
+    await sensors.stop()
+    await sees('mains: no readings arrive from')
+    await looking.page.waitForTimeout(35000)
+    console.log(await looking.page.locator('main').innerText(), await did('alerts'))
   })
 })

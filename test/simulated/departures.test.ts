@@ -158,6 +158,9 @@ describe('a node that goes', function () {
     await enter(...LIGHT)
     await mesh.end('old')
     assert.match(await type('desk', 'member rm old'), /E_MEMBER_ONLY_COPY.*cannot know.*readings[^]*rm old --lost/s)
+    assert.match(await type('desk', 'member rm old --dry-run'), /E_MEMBER_ONLY_COPY.*cannot know/)
+    const foreseen = await mesh.did('desk', 'member', 'rm', 'old', '--lost', '--dry-run')
+    assert.match(foreseen, /^would remove old\nat risk: old does not answer/)
     assert.match(await mesh.did('desk', 'member', 'rm', 'old', '--lost'), /given up: old does not answer/)
   })
 

@@ -17,7 +17,7 @@ export function withCommands(text: string): (string | TemplateResult)[] {
 
 /** A subject without an article is a name, unless it is a pronoun. */
 const NAME_FIRST =
-  /^(?!(it|th(is|at|ere)|no(thing|body|ne)) )\S+ (is|was|has|does|may|can(not)?|runs|votes|leads|keeps|belongs|still) /
+  /^(?!(it|th(is|at|ere)|no(thing|body|ne)) )\S+ (is|was|has|does|may|can(not)?|runs|votes|leads|keeps|belongs|still|refused) /
 
 /** Turns a message of the node into a sentence. The node words its messages to end a line. A path, an id or a name keeps its case. */
 export function sentence(text: string): string {

@@ -9,6 +9,13 @@ describe('a refusal on the page', () => {
     expect(told).to.deep.equal({ message: command, hint: command })
   })
 
+  it('keeps the case of a name that begins it', () => {
+    expect(['nas may have a copy', 'the disk is full'].map(sentence)).to.deep.equal([
+      'nas may have a copy.',
+      'The disk is full.',
+    ])
+  })
+
   it('keeps the case of an id that begins it', () => {
     expect(['bafy6i is private', 'it is private'].map(sentence)).to.deep.equal(['bafy6i is private.', 'It is private.'])
   })

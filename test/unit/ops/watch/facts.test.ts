@@ -33,6 +33,21 @@ describe('the alert tracker', () => {
     ])
   })
 
+  it('marks an alert as over only while its cause is known to have passed', () => {
+    const tracker = new AlertTracker(10)
+    const isOverAt = (nowMs, conditions, unknown = []) => {
+      tracker.step({ nowMs, conditions, unknown: new Set(unknown) })
+      return tracker.entries.get('a').isOver === true
+    }
+    const a = [fact('a')]
+    const marks = [isOverAt(0, a), isOverAt(10, a), isOverAt(11, []), isOverAt(12, [], ['a']), isOverAt(13, a)]
+    expect(marks).to.eql([false, false, true, false, false])
+  })
+
+  it('takes the stalled signal that feeds the chain for the cause of missing reports', () => {
+    expect(findingFacts([bad('reports', '', 'look')], 0, 'mains')[0].causes).to.include('stalled/mains')
+  })
+
   it('lets a cause hide its effect, also while the effect lingers', () => {
     const effect = fact('effect', ['down/'])
     const both = [effect, fact('down/two')]

@@ -11,6 +11,13 @@ describe('the sentence of a journal entry', () => {
       )
   })
 
+  it('words the events that have only codes', () => {
+    expect(told('pin', { change: 'moved', reason: 'below_min' })).to.equal(
+      'The cell began to copy pins that had too few copies',
+    )
+    expect(told('signal', { type: 'failed', error: { message: 'no port' } })).to.equal('The signal failed: no port')
+  })
+
   it('says who made a call, and whether it failed', () => {
     const call = (outcome: string) => told('/api/v1/pins/add', { caller: 'owner', subject: 'notes', outcome }, 'call')
     expect(call('ok')).to.equal('Pinning content (notes), by owner')

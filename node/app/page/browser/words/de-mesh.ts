@@ -164,6 +164,9 @@ export const deMesh = {
   'There are no tokens.': 'Es gibt keine Tokens.',
   'This browser forgets its key, and stops being a node. To be one again, it must join anew.':
     'Dieser Browser vergisst seinen Schlüssel und ist kein Knoten mehr. Um wieder einer zu sein, muss er neu beitreten.',
+  'This node was removed from the mesh': 'Dieser Knoten wurde aus dem Mesh entfernt',
+  'Its peers say so, and refuse it. It keeps its data, and `kairos doctor` says how to join again.':
+    'Das sagen die anderen Knoten, und sie weisen ihn ab. Er behält seine Daten, und `kairos doctor` erklärt den erneuten Beitritt.',
   'Given up: {0}': 'Aufgegeben: {0}',
   'No other member takes copies. While {0} is drained, its copies stay, and nothing can be added.':
     'Kein anderes Mitglied nimmt Kopien an. Solange {0} geleert wird, bleiben seine Kopien, und nichts lässt sich hinzufügen.',

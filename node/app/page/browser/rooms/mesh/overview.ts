@@ -137,17 +137,26 @@ function isOver({ id, kind, isOver: hasPassed }: Alert, { status }: OverviewData
   return kind === 'member-down' && nodes.some(isBack)
 }
 
+/** A light node counts as ready although its peers refuse it. */
+const isRemoved = ({ isRemoved, peers, warnings }: StatusDocument): boolean =>
+  isRemoved ?? (peers.connected === 0 && warnings.some((text) => /\(E_(CERT_REVOKED|MEMBER_LEFT)\)$/.test(text)))
+
+/** The alerts of a removed node only follow from its removal. */
 export const firingOf = (known: OverviewData, nodes: readonly MeshNode[]): Alert[] =>
-  known.alerts.filter((alert) => alert.state === 'firing' && !isOver(alert, known, nodes))
+  isRemoved(known.status)
+    ? []
+    : known.alerts.filter((alert) => alert.state === 'firing' && !isOver(alert, known, nodes))
+
+const failure = (title: string, text: string): Overview => ({ tone: 'bad', title, notes: [{ tone: 'bad', text }] })
 
 /** Whether all is well, in words. */
 export function overviewOf(known: OverviewData, nodes: readonly MeshNode[]): Overview {
-  if (events.lostSince !== undefined)
-    return {
-      tone: 'bad',
-      title: t('The node does not answer'),
-      notes: [{ tone: 'bad', text: t('Run `{0}`.', 'kairos run') }],
-    }
+  if (events.lostSince !== undefined) return failure(t('The node does not answer'), t('Run `{0}`.', 'kairos run'))
+  if (isRemoved(known.status))
+    return failure(
+      t('This node was removed from the mesh'),
+      t('Its peers say so, and refuse it. It keeps its data, and `kairos doctor` says how to join again.'),
+    )
   const { status, validators } = known
   const firing = firingOf(known, nodes)
   const isPast = ({ check }: Health['problems'][number]) =>
