@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { writeTree } from '../helpers/content/gateway.ts'
 import { eventually, Stage } from '../helpers/processes.ts'
-import { MainsSensors } from '../helpers/sensing/mains-sensors.ts'
 import { Looking, serve } from './browser.ts'
 
 const env = { KAIROS_API_PORT: '0', KAIROS_WATCH_FOR_S: '1', KAIROS_WATCH_STEP_S: '1' }
@@ -24,10 +23,10 @@ async function join(name: string, role: string) {
   return stage.run(name, env)
 }
 
-async function open(more = {}): Promise<void> {
+async function open(): Promise<void> {
   stage = await Stage.open()
   await did('init', '--name', 'one', '--profile', 'test')
-  await serve(stage, 'one', { ...env, ...more })
+  await serve(stage, 'one', env)
   looking = await Looking.at((await did('ui', '--no-open')).trim())
 }
 
@@ -37,7 +36,7 @@ async function close(): Promise<void> {
 }
 
 describe('what the page of one node says', () => {
-  before(() => open())
+  before(open)
   after(close)
 
   it('asks before the last holder of copies is drained, and does not say that they move', async () => {
@@ -116,7 +115,7 @@ describe('what the page of one node says', () => {
     await sees('No key matches these words.')
     await enter('Chain')
     await page.locator('chain-room input[type=file]').setInputFiles(stage.path('notes/list.txt'))
-    await sees('This file is not an exported epoch, or it is damaged.')
+    await sees('This file is not an exported epoch, or it is damaged or too new.')
     await writeTree(stage.path(), {
       'fail.js': `export default () => { console.error('x'); throw new Error('no luck') }`,
     })
@@ -246,23 +245,5 @@ describe('what the page says about other nodes', function () {
     await looking.page.locator('.alert').first().waitFor({ state: 'hidden' })
     await enter('Practice')
     await heading('Sessions on this node').waitFor()
-  })
-})
-
-describe('the page while the signal that feeds the chain has stalled', () => {
-  before(() => open())
-  after(close)
-
-  it('tells it once', async () => {
-    const two = await join('two', 'full')
-    const sensors = new MainsSensors(stage)
-    await sensors.add('one', 0)
-    await sensors.add('two', 0)
-    await sees(/Comparing.*mains/)
-    await looking.page.waitForTimeout(8000)
-    await sensors.stop()
-    await sees('mains: no readings arrive from')
-    await looking.page.waitForTimeout(35000)
-    console.log(await looking.page.locator('main').innerText(), await did('alerts'))
   })
 })

@@ -27,24 +27,7 @@ export function createCellOperations(parts: CellParts): CellOperations {
     proveMember: (...asked) => proveMember(parts.cellState, ...asked),
     status: () => documentOf(cell(), nameOf),
     members: async ({ stale }) => listMembers(cell(), parts, stale),
-    async remove(member, reason, parting, signal, isDryRun) {
-      const peerId = await find(cell(), parts, member)
-      if (peerId === parts.membership.self.peerId) throw itself()
-      const name = cell().status.leftBehind.find((node) => node.peerId === peerId)?.name ?? nameOf(peerId)
-      if (isDryRun)
-        return {
-          peerId,
-          name,
-          reason,
-          foreseen: await cell().foresee(peerId, { isLost: parting !== 'removed', signal }),
-        }
-      const text = formatDeparture({
-        reason: parting === 'stolen' ? parting : reason === 'lost' ? reason : 'removed',
-        note: reason,
-      })
-      const givenUp = await cell().remove(peerId, text, parting, { signal })
-      return { peerId, name, reason, ...(givenUp.length > 0 && { givenUp }) }
-    },
+    remove: async (...asked) => remove(cell(), parts, ...asked),
     async grant(member) {
       const peerId = await find(cell(), parts, member)
       await cell().grant(peerId)
@@ -80,6 +63,29 @@ export function createCellOperations(parts: CellParts): CellOperations {
       yield* leaveCell(parts, cell(), options, signal)
     },
   }
+}
+
+async function remove(
+  cell: CellService,
+  parts: CellParts,
+  ...[member, reason, parting, signal, isDryRun]: Parameters<CellOperations['remove']>
+): ReturnType<CellOperations['remove']> {
+  const peerId = await find(cell, parts, member)
+  if (peerId === parts.membership.self.peerId) throw itself()
+  const name = cell.status.leftBehind.find((node) => node.peerId === peerId)?.name ?? namesOf(parts)(peerId)
+  if (isDryRun)
+    return {
+      peerId,
+      name,
+      reason,
+      foreseen: await cell.foresee(peerId, { isLost: parting !== 'removed', signal }),
+    }
+  const text = formatDeparture({
+    reason: parting === 'stolen' ? parting : reason === 'lost' ? reason : 'removed',
+    note: reason,
+  })
+  const givenUp = await cell.remove(peerId, text, parting, { signal })
+  return { peerId, name, reason, ...(givenUp.length > 0 && { givenUp }) }
 }
 
 /** The counts of copies leave out the pins that no listing shows. */

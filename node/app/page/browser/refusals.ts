@@ -42,6 +42,7 @@ export function inPageWords({ code, message, hint, details }: Refusal): { messag
 /** Rewords the validator's own messages. */
 function inWords(rest: string): string {
   const [, sign, orEqual, limit, unit = ''] = /^: Too \w+: expected \w+ to \w+ ([<>])(=?)(\S+)( \w+)?$/.exec(rest) ?? []
+  // oxlint-disable-next-line kairos/no-english-match -- zod writes this text
   if (sign === undefined) return /^: Invalid input: .* undefined$/.test(rest) ? ' is missing' : rest
   const bound = sign === '<' ? (orEqual ? 'at most' : 'less than') : orEqual ? 'at least' : 'more than'
   return ` must ${unit ? 'have' : 'be'} ${bound} ${limit}${unit}`

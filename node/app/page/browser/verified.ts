@@ -164,10 +164,10 @@ export async function checkFile(file: Blob): Promise<CheckedFile> {
     }
   } catch (error) {
     const refusal = refusalOf(error)
-    if (refusal.code !== 'E_LIGHT_FILE' || refusal.message.includes('later version')) throw refusal
+    if (refusal.code !== 'E_LIGHT_FILE') throw refusal
     throw new ApiError(
       refusal.code,
-      t('This file is not an exported epoch, or it is damaged.'),
+      t('This file is not an exported epoch, or it is damaged or too new.'),
       t('Get it again from its source'),
     )
   }

@@ -177,7 +177,7 @@ export const deMesh = {
   'Start {0}, or check the connection': 'Bitte {0} starten oder die Verbindung prüfen',
   'This browser has left, but the mesh still lists it: {0}':
     'Dieser Browser ist ausgetreten, aber das Mesh führt ihn noch: {0}',
-  'This file is not an exported epoch, or it is damaged.':
-    'Diese Datei ist keine exportierte Epoche, oder sie ist beschädigt.',
+  'This file is not an exported epoch, or it is damaged or too new.':
+    'Diese Datei ist keine exportierte Epoche, oder sie ist beschädigt oder zu neu.',
   'Get it again from its source': 'Bitte erneut von ihrer Quelle holen',
 } as const
