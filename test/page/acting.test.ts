@@ -24,7 +24,10 @@ describe('the page: acting, confirming and staying current', () => {
     const env = { KAIROS_API_PORT: '0' }
     await stage.did('two', ['join', ticket, '--name', 'two', '--listen', '/ip4/127.0.0.1/tcp/0'], { env })
     two = await stage.run('two', env)
-    await eventually('two is a member', async () => /^two /m.test(await stage.did('one', ['members'])))
+    await eventually(
+      'both vote',
+      async () => (await stage.did('one', ['members'])).match(/ voter +voter /g)?.length === 2,
+    )
     looking = await Looking.at(new URL('/', await signInLink()).href)
   })
   after(async () => {
@@ -129,7 +132,7 @@ describe('the page: acting, confirming and staying current', () => {
     const { page } = looking
     await enter('Journal')
     await page.getByLabel('Changes by users').check()
-    await sees('Changing a label of a member (two), by page.')
+    await sees('Setting the label rack of two to 3, by page.')
     const time = new Date().toISOString()
     const all = Array.from({ length: 120 }, (_, index) => ({ index, time, kind: 'event', type: 'policy', data: {} }))
     await page.route('**/api/v1/journal?*', (route) => {

@@ -34,7 +34,7 @@ describe('journals of a mesh', () => {
     const call = (await rowsOf<JournalRow>('one', ['journal', 'ls', '--kind', 'call'])).at(-1)
     expect(call).to.deep.include({
       type: '/api/v1/members/label',
-      data: { subject: 'one', caller: 'owner', outcome: 'ok' },
+      data: { subject: 'one rack r1', caller: 'owner', outcome: 'ok' },
     })
     expect(call!.state).to.have.keys('source', 'before', 'after', 'epoch')
     const memory = await mesh.stage.json<MemoryDocument>('one', ['memory', new Date().toISOString()])
