@@ -90,6 +90,7 @@ describe('the page where something could be lost', () => {
     await looking.confirm(button('Unpin input.txt'))
     await sees('input.txt stays pinned')
     const nameless = `${cid.slice(0, 8)}…${cid.slice(-6)}`
+    await looking.page.getByRole('link', { name: /^Also show the pins that Kairos manages/ }).click()
     await looking.page.getByRole('button', { name: `copies of ${nameless}` }).click()
     await looking.confirm(button('Unpin it anyway…'))
     await sees(`${nameless} is unpinned.`)

@@ -49,29 +49,29 @@ describe('what leaves the cell, on the page', function () {
     const { page } = looking
     await visit('alpha')
     await page.getByText('What leaves this cell').click()
-    await rowOf('our site', 'public').waitFor()
-    assert.equal(await rowOf('my diary', 'pin').count(), 0)
+    await rowOf('our site', 'Public pin').waitFor()
+    assert.equal(await rowOf('my diary', 'Pin').count(), 0)
     await button('copies of my diary').click()
     await looking.confirm(button('Share with beta…'))
     await page.getByText('Shared with: beta').waitFor()
     await page.keyboard.press('Escape')
-    await rowOf('my diary', 'pin').scrollIntoViewIfNeeded()
+    await rowOf('my diary', 'Pin').scrollIntoViewIfNeeded()
     await looking.inspect('shares', ['phone', 'laptop'])
   })
 
   it('ends a share while the end of another one is still under way', async () => {
     const held = Promise.withResolvers<void>()
     await looking.page.route('**/shares/rm', (route) => held.promise.then(() => route.continue()))
-    await looking.confirm(rowOf('my diary', 'pin').getByRole('button'))
-    await looking.confirm(rowOf('our site', 'public').getByRole('button'))
+    await looking.confirm(rowOf('my diary', 'Pin').getByRole('button'))
+    await looking.confirm(rowOf('our site', 'Public pin').getByRole('button'))
     await looking.page.locator('.carried').getByText('The share has ended.').waitFor()
     held.resolve()
-    await rowOf('my diary', 'pin').waitFor({ state: 'detached' })
-    await rowOf('our site', 'public').waitFor({ state: 'detached' })
+    await rowOf('my diary', 'Pin').waitFor({ state: 'detached' })
+    await rowOf('our site', 'Public pin').waitFor({ state: 'detached' })
   })
 
   it('ends every other kind of share', async () => {
-    const rows = ['our site/copy', 'survey/copy', 'survey/name', 'photos/folder', 'photos/copy', 'crew/space']
+    const rows = ['our site/Kept copy', 'survey/Data set', 'photos/Private folder', 'photos/Kept copy', 'crew/space']
     for (const [name, kind] of rows.map((row) => row.split('/'))) {
       await looking.confirm(rowOf(name, kind).getByRole('button'))
       await rowOf(name, kind).waitFor({ state: 'detached' })

@@ -4,7 +4,7 @@ import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
 import { shareOf, sharing } from '../../mesh/shares/index.ts'
-import { namesOf, plainName } from '../pins/index.ts'
+import { markedPin, namesOf, plainName } from '../pins/index.ts'
 import type { CellNames } from './cell-names.ts'
 import { keepText, mayRead, rowOf, visibleTo, type History } from './history.ts'
 import type { Ipns } from './ipns/service.ts'
@@ -82,7 +82,9 @@ function listing(route: typeof routes, parts: NameParts): Handler {
     const start = params.start && usualName(params.start)
     const { found, next } = await own.page({ ...params, start }, (kind, name) => mayRead(caller, kind, name), signal)
     const listed = found.map((history) => entryOf(parts, visibleTo(caller, history)))
-    const entries = params.copies ? await (await import('./shared-names.ts')).withTotals(node, listed, signal) : listed
+    const isMarked = params.copies && mayAccess(caller, 'pin.read', ALL_RESOURCES)
+    const marked = isMarked ? listed.map((row) => markedPin(node, row)) : listed
+    const entries = params.copies ? await (await import('./shared-names.ts')).withTotals(node, marked, signal) : marked
     if (params.sharing !== true) return { entries, next, names: authorsOf(node, entries) }
     const { sharedBy, withTotal } = await import('./shared-names.ts')
     const isShared = ({ name, kind }: (typeof entries)[0]): boolean =>

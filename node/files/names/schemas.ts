@@ -29,6 +29,8 @@ export const nameRow = z
     total: copyTotal
       .exactOptional()
       .describe('With `copies`, or with `sharing` for a shared name: its copies in all cells'),
+    share: z.array(z.string()).exactOptional().describe('With `copies`: the other cells that may read it, or `mesh`'),
+    public: z.literal(true).exactOptional().describe('With `copies`: present if anybody may read it from a gateway'),
   })
   .meta({ id: 'NameRow' })
 

@@ -7,7 +7,7 @@ import { examples, countArgument, durationArgument, type Register } from '../../
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { spelled } from '../../base/cli/typed-words.ts'
 import { printable } from '../../base/cli/text.ts'
-import { motionsText, motionText } from './motions/text.ts'
+import { failedText, motionsText, motionText } from './motions/text.ts'
 import { validatorsText, ONE_Q30 } from './text.ts'
 import type { ChangeDocument } from './types.ts'
 import { parseDuration } from '../../base/config/units.ts'
@@ -28,7 +28,7 @@ export const register: Register = (program, io) => {
   routeVerb(validators, io, listMotions, {
     examples: ['kairos validator motions'],
     isTable: true,
-    text: ({ motions }, width) => motionsText(motions, width),
+    text: ({ motions, failed = [] }, width) => motionsText(motions, width) + failed.map(failedText).join(''),
   })
   routeVerb(validators, io, removeSignalSite, {
     examples: ['kairos validator remove-site south'],

@@ -3,25 +3,35 @@ import { isPending } from '../../../consensus/chain/governance.ts'
 import type { FinalEpoch, MeshState, Motion } from '../../../consensus/chain/types.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { EventLog } from '../../base/host/events.ts'
+import { describeFailed, listFailed } from './motions/rows.ts'
 import { reportCount } from './reports/summary-rows.ts'
+import type { FailedMotion } from './schemas.ts'
 import type { ChainService } from './types.ts'
 import { describeSensors, describeTGlobal } from './reports/verdict-rows.ts'
 
 /** 2³⁰: T of an epoch is in Q1.30. */
 const ONE = 2 ** 30
+const MAX_FAILED = 10
 
 export type MotionChange = 'opened' | 'voted' | 'carried' | 'holds' | 'closed'
 type Watched = Pick<ChainService, 'state' | 'onFinal' | 'epoch'>
 
-/** Publishes events for final epochs, equivocations and motions. */
-export function publishChainEvents(chain: Watched, events: Pick<EventLog, 'publish'>): void {
+/** Publishes events for final epochs, equivocations and motions. @returns a function that lists the last failed motions */
+export function publishChainEvents(chain: Watched, events: Pick<EventLog, 'publish'>): () => FailedMotion[] {
   let last = chain.state
+  const failed = listFailed(last).slice(0, MAX_FAILED)
   chain.onFinal((final, state) => {
     events.publish('epoch', epochOf(final, state))
-    for (const change of motionChanges(last, state)) events.publish('motion', { height: state.height, ...change })
+    for (const { change, id } of motionChanges(last, state)) {
+      const motion = change === 'closed' && byId([...last.motions, ...state.motions]).get(id)
+      const end = motion && describeFailed(motion, state, final.block.governance)
+      if (end && failed.unshift(end) > MAX_FAILED) failed.pop()
+      events.publish('motion', { height: state.height, change, id, ...end })
+    }
     last = state
     if (final.block.evidence.length > 0) void publishEvidence(chain, events, state.height)
   })
+  return () => [...failed]
 }
 
 export type EpochEvent = ReturnType<typeof epochOf>

@@ -24,7 +24,7 @@ export function create(node: NodeContext): RunningFeature {
   const { mesh } = node.operations
   const { recovery } = node.chain
   observeChain(node.metrics, node.chain)
-  publishChainEvents(node.chain, node.events)
+  const listFailed = publishChainEvents(node.chain, node.events)
   const stopRegistering = registerSite(node)
   const stopSwitching = startSwitch(node)
   const stopKeeping = keepTrust(node)
@@ -54,7 +54,10 @@ export function create(node: NodeContext): RunningFeature {
       }),
       serve(route.showValidators, () => mesh.validators()),
       serve(route.removeSignalSite, ({ params }) => removeSite(node, params.peer)),
-      serve(route.listMotions, async () => ({ motions: await mesh.motions() })),
+      serve(route.listMotions, async ({ params }) => ({
+        motions: await mesh.motions(),
+        ...(params.failed && { failed: listFailed() }),
+      })),
       serve(route.moveMotion, ({ params: { change, ...options } }) => mesh.move(change, options)),
       serve(route.voteOnMotion, ({ params: { motion, yes } }) => mesh.vote(motion, yes)),
       serve(route.withdrawMotion, ({ params }) => mesh.withdraw(params.motion)),

@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { BYTES_TYPE, defineRoute } from '../../base/http/route.ts'
 import { nothing, peer } from '../../base/http/shapes.ts'
-import { changeDocument, epochDocument, epochRow, motionDocument, validatorsDocument } from './schemas.ts'
+import { changeDocument, epochDocument, epochRow, failedMotion, motionDocument, validatorsDocument } from './schemas.ts'
 
 const height = z.number().int().min(1).max(Number.MAX_SAFE_INTEGER)
 const oneEpoch = z.strictObject({ height: z.union([z.literal('latest'), height]).default('latest') })
@@ -66,8 +66,15 @@ export const listMotions = defineRoute({
   policy: 'read',
   action: 'chain.read',
   summary: 'Lists the motions that are open, or have passed and are not in effect yet.',
-  params: nothing,
-  answers: { document: z.object({ motions: z.array(motionDocument) }) },
+  params: z.strictObject({
+    failed: z.boolean().exactOptional().describe('Also list the motions that have lately ended without passing'),
+  }),
+  answers: {
+    document: z.object({
+      motions: z.array(motionDocument),
+      failed: z.array(failedMotion).exactOptional().describe('With `failed`: the newest first'),
+    }),
+  },
 })
 
 const motionOptions = {

@@ -411,3 +411,8 @@ export const motionDocument = z
     isOwn: z.boolean().describe('Whether the operator of this node has made the motion, and so can withdraw it'),
   })
   .meta({ id: 'MotionDocument' })
+
+export const failedMotion = z
+  .object({ id: z.string(), text: motionDocument.shape.text, state: z.enum(['defeated', 'withdrawn', 'lapsed']) })
+  .meta({ id: 'FailedMotion' })
+export type FailedMotion = z.output<typeof failedMotion>

@@ -92,7 +92,12 @@ const EVENTS = {
   'motion voted': ({ id }) => ['An operator voted on the motion {0}', shortId(id)],
   'motion carried': ({ id }) => ['The motion {0} passed', shortId(id)],
   'motion holds': ({ id }) => ['The motion {0} took effect', shortId(id)],
-  'motion closed': ({ id }) => ['The motion {0} ended without passing', shortId(id)],
+  'motion closed': ({ id, state, text }) => {
+    if (state === 'defeated') return ['The motion {0} was voted down: {1}', shortId(id), text]
+    if (state === 'withdrawn') return ['The motion {0} was withdrawn: {1}', shortId(id), text]
+    if (state === 'lapsed') return ['The motion {0} lapsed: {1}', shortId(id), text]
+    return ['The motion {0} ended without passing', shortId(id)]
+  },
   equivocation: ({ peerId, height }) => ['{0} contradicted itself in epoch {1}', peerId, height],
   job: ({ name, id, state }) => ['The state of the job {0} is now: {1}', name || shortId(id), state],
   update: ({ what, version }) => ['The update to {0}: {1}', version, what],

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { publishChainEvents } from '../../../node/mesh/chain/events.ts'
+import { changeText } from '../../../node/mesh/chain/motions/rows.ts'
 import { cidBytes, fakeChain, MESH_STATE, motionOf } from '../../helpers/chain/fake-mesh.ts'
 import { EPOCH } from '../../helpers/chain/fake-chain-operations.ts'
 
@@ -37,7 +38,7 @@ describe('events of the chain', () => {
       { height: 8, change: 'opened', id: idOf(2) },
       { height: 9, change: 'carried', id: idOf(1) },
       { height: 11, change: 'holds', id: idOf(1) },
-      { height: 1008, change: 'closed', id: idOf(2) },
+      { height: 1008, change: 'closed', id: idOf(2), text: changeText(motionOf(2).change), state: 'lapsed' },
     ])
   })
 

@@ -30,7 +30,14 @@ declare module '../../../base/host/events.ts' {
     /** `name` is that of the node `peerId`. */
     cell: CellChange & { cell: string; name?: string }
     epoch: EpochEvent
-    motion: { change: MotionChange; id: string; height: number }
+    /** A motion that is `closed` has `text` and `state`. */
+    motion: {
+      change: MotionChange
+      id: string
+      height: number
+      text?: string
+      state?: 'defeated' | 'withdrawn' | 'lapsed'
+    }
     /** A validator has signed two votes at `height`, and the epoch `epoch` has the evidence. */
     equivocation: { peerId: string; kind: string; height: number; epoch: number }
     pin: PinEvent

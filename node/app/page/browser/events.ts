@@ -26,6 +26,7 @@ const TYPES = [
   'log',
   'pin',
   'name',
+  'share',
   'register',
   'node',
   'alert',

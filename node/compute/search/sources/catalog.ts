@@ -38,10 +38,14 @@ interface Named {
   time: number
 }
 
-/** Encrypted folders and the copies of tenants are not this cell's to read, and readings have no text. */
+/**
+ * Encrypted folders and the copies of tenants are not this cell's to read, and readings have no text. A data set that
+ * another owner shares is named `@CELL/NAME`, and is there to be read.
+ */
 function pinnedOf(pin: PinDocument): Pinned | undefined {
   const { name, created, metadata, mode, claims } = pin
-  if (claims?.every(({ kind }) => ['folder', 'host', 'readings'].includes(kind)) === true) return undefined
+  const unread = ['folder', 'readings', ...(name.startsWith('@') ? [] : ['host'])]
+  if (claims?.every(({ kind }) => unread.includes(kind)) === true) return undefined
   if (isMemoryPin({ name, metadata })) return undefined
   const { type } = metadata
   const sort = type === 'glyph' || type === 'model' ? type : mode === 'direct' ? 'opaque' : 'content'

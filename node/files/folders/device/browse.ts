@@ -1,5 +1,5 @@
 /** Lists, reads, deletes and settles the files of a folder on this device. Only what the sync loop knows is reached. */
-import { lstat, open, realpath } from 'node:fs/promises'
+import { lstat, open, readdir, realpath, rmdir } from 'node:fs/promises'
 import { constants, type Stats } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -138,15 +138,46 @@ async function requireClosed(files: string[]): Promise<void> {
 }
 
 export async function removeFile(folder: Browsed, path: string, seen?: readonly string[]): Promise<void> {
-  kindAt(folder, path)
-  const { whole } = await onDisk(folder, path)
+  const isDirectory = kindAt(folder, path) === 'directory'
+  const whole = isDirectory ? await directoryOnDisk(folder, path) : (await onDisk(folder, path)).whole
   await requireUnchanged(path, [whole], seen)
   try {
+    if (isDirectory) return await removeDirectory(folder, path)
     await requireClosed([whole])
     await folder.sync.trash.put(whole, path)
   } catch (error) {
     throw new CodedError('E_FOLDER_PATH', `"${path}" cannot be deleted: ${reasonOf(error)}`)
   }
+}
+
+async function directoryOnDisk(folder: Browsed, path: string): Promise<string> {
+  const whole = join(await realpath(folder.record.directory), path)
+  if ((await realpath(whole).catch(() => undefined)) === whole) return whole
+  throw unknown(folder, path)
+}
+
+/** The trash takes single files. A file that the folder does not sync is in no version, so it stops the deletion before it begins. */
+async function removeDirectory(folder: Browsed, top: string): Promise<void> {
+  const known = folder.sync.known()
+  const files: { whole: string; path: string; isLitter: boolean }[] = []
+  const directories: string[] = []
+  async function collect(directory: string): Promise<void> {
+    const place = await directoryOnDisk(folder, directory)
+    for (const found of await readdir(place, { withFileTypes: true })) {
+      const path = childOf(directory, found.name)
+      const entry = known.get(path)
+      const isLitter = entry?.kind === 'ignored' && entry.isLitter === true
+      if (found.isDirectory() && entry?.kind === 'directory') await collect(path)
+      else if (!found.isDirectory() && (isLitter || entry?.kind === 'file'))
+        files.push({ whole: join(place, found.name), path, isLitter })
+      else throw new Error(`it holds "${path}", which is not synced; move or delete that on the device first`)
+    }
+    directories.push(place)
+  }
+  await collect(top)
+  await requireClosed(files.map(({ whole }) => whole))
+  for (const { whole, path, isLitter } of files) await folder.sync.trash.put(whole, path, { isLitter })
+  for (const directory of directories) await rmdir(directory)
 }
 
 /** @returns the path of the file that has the copy's content afterwards, or null if the copy was deleted */

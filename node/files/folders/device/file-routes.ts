@@ -18,7 +18,15 @@ export const addFolderFile = defineRoute({
   summary: 'Writes a new file into a folder on this device. It replaces no file: a name that is taken gets a number.',
   params: z.strictObject({ name, path: path.describe('A path in the folder; with a final slash, an empty directory') }),
   accepts: [BYTES_TYPE],
-  answers: { document: z.object({ path: z.string().describe('Where the file is now') }) },
+  answers: {
+    document: z.object({
+      path: z.string().describe('Where the file is now'),
+      isIgnored: z
+        .literal(true)
+        .exactOptional()
+        .describe('Present if the folder leaves this path out, and never syncs it'),
+    }),
+  },
 })
 
 export const removeFolderFile = defineRoute({
@@ -26,7 +34,8 @@ export const removeFolderFile = defineRoute({
   path: '/api/v1/folders/{name}/trash',
   policy: 'admin',
   subject: [],
-  summary: 'Moves a file of a folder into the trash of this device, so that the other devices delete it too.',
-  params: z.strictObject({ name, path: path.describe('A file in the folder'), seen }),
+  summary:
+    'Moves a file or a directory of a folder into the trash of this device, so that the other devices delete it too.',
+  params: z.strictObject({ name, path: path.describe('A path in the folder'), seen }),
   answers: { document: z.object({ path: z.string() }) },
 })

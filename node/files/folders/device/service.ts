@@ -133,9 +133,11 @@ function browsing(folders: Folders): Handler[] {
       if (at === undefined) return sendFiles(folders.require(name), call)
       return preview(call, await openStoredFile(folders, { name, path, at }, call.signal))
     }),
-    serve(routes.addFolderFile, async ({ params, upload }) => ({
-      path: await addFile(writable(params.name).record, params.path, upload),
-    })),
+    serve(routes.addFolderFile, async ({ params, upload }) => {
+      const { record, sync } = writable(params.name)
+      const path = await addFile(record, params.path, upload)
+      return { path, ...(sync.ignores(path) && { isIgnored: true as const }) }
+    }),
     serve(routes.removeFolderFile, async ({ params: { name, path, seen }, signal }) => {
       const folder = writable(name)
       await folder.scanned(briefly(signal))

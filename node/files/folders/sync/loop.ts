@@ -38,7 +38,7 @@ const PAUSES = {
   },
 } as const
 
-export type RunningSync = FolderSync & { readonly trash: Trash }
+export type RunningSync = FolderSync & { readonly trash: Trash; ignores(path: string): boolean }
 
 /** Starts to keep a directory in sync. It returns before the first scan. */
 export async function startSync(options: SyncOptions): Promise<RunningSync> {
@@ -130,6 +130,15 @@ class Loop implements RunningSync {
   meet(peerId: string): void {
     const { direct } = this.#merger
     if (direct?.wantsCompany && direct.meetings.others.includes(peerId)) this.wake()
+  }
+
+  /** Whether the rules leave out a file, or with a final slash a directory. */
+  ignores(path: string): boolean {
+    const { scanner } = this.#merger
+    const names = path.split('/')
+    const isIgnored = (name: string, at: number): boolean =>
+      name !== '' && scanner.ignores(names.slice(0, at + 1).join('/'), at < names.length - 1)
+    return names.some(isIgnored) || (!path.endsWith('/') && scanner.isNewLitter(path))
   }
 
   known(): KnownFiles {

@@ -11,7 +11,7 @@ import type { PinCopy, PinDocument, PinStatusDocument } from '../schemas.ts'
 
 type Node = Pick<NodeContext, 'cellState' | 'membership'>
 
-export function markedPin<D extends PinDocument | PinStatusDocument>({ cellState }: Node, pin: D): D {
+export function markedPin<D extends { cid: string }>({ cellState }: Node, pin: D): D {
   if (cellState === undefined) return pin
   const { tree } = cellState
   const grants = shares.use(tree).keys === 0 ? [] : grantsOn(tree, pinOf(tree, pin.cid))

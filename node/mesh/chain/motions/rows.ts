@@ -1,10 +1,13 @@
 // A motion as people and the API see it.
+import { openCommand } from '../../../../consensus/chain/command-codec.ts'
 import { holdsFrom, isDefeated, isPending } from '../../../../consensus/chain/governance.ts'
 import type { Change, MeshState, Motion, Operator } from '../../../../consensus/chain/types.ts'
 import { includesKey, powerOf, totalPower } from '../../../../consensus/chain/validators.ts'
+import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { givenFound } from '../../membership/index.ts'
 import type { Naming } from '../documents.ts'
+import type { FailedMotion } from '../schemas.ts'
 import type { MotionRow } from '../types.ts'
 
 export const idOf = ({ id }: Pick<Motion, 'id'>): string => id.toHex()
@@ -50,6 +53,29 @@ export function motionRow(
     isAwaitedHere: awaited.some((one) => one.cell === cell),
     isOwn: mover !== undefined && mover.cell === cell,
   }
+}
+
+/** Lists the failed motions that a state still has, the newest first. It forgets an old one as soon as that ends. */
+export function listFailed(state: MeshState): FailedMotion[] {
+  const failed = state.motions.filter((motion) => motion.carried === undefined && !isPending(motion, state.height))
+  return failed.map((motion) => describeFailed(motion, state)).reverse()
+}
+
+/** @param commands - those of the epoch that has ended the motion, if `motion` is from before that epoch */
+export function describeFailed(
+  motion: Motion,
+  { mesh, validators }: MeshState,
+  commands: readonly Uint8Array[] = [],
+): FailedMotion {
+  const last = commands.flatMap((bytes) => {
+    const opened = openCommand(mesh, bytes)
+    if (typeof opened === 'string' || opened.command.kind === 'move') return []
+    return equalBytes(opened.command.motion, motion.id) ? opened.command : []
+  })
+  const no = [...motion.no, ...last.flatMap((one) => (one.kind === 'vote' && !one.yes ? [one.by] : []))]
+  const isWithdrawn = motion.withdrawn ?? last.some(({ kind }) => kind === 'withdraw')
+  const state = isWithdrawn ? 'withdrawn' : isDefeated(no, validators) ? 'defeated' : 'lapsed'
+  return { id: idOf(motion), text: changeText(motion.change), state }
 }
 
 /** The document of this resolution is a member's key, which nobody can read. */

@@ -1,5 +1,6 @@
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { list, printable, someOf } from '../../../base/cli/text.ts'
+import type { FailedMotion } from '../schemas.ts'
 import { share } from '../text.ts'
 import type { MotionDocument } from '../types.ts'
 
@@ -27,6 +28,8 @@ export function motionsText(motions: MotionDocument[], width?: number): string {
   })
   return narrowTable(HEADER, rows, width, { drop: ['NO', 'YES', 'AWAITS'] })
 }
+
+export const failedText = ({ id, state, text }: FailedMotion): string => `${shortId(id)} ${state}: ${printable(text)}\n`
 
 export function motionText(motion: MotionDocument): string {
   const { id, text, state, yes, no, holdsFrom, opened, by, awaited } = motion

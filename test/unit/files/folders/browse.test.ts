@@ -114,6 +114,26 @@ describe('the files of a folder on a device', function () {
     assert.equal(await settle(folder, COPY, 'copy', [again[0]!]), 'a/note.txt')
   })
 
+  it('are deleted with their directory, unless that holds a file which is not synced', async () => {
+    write({ 'a/deep/leaf': 'leaf', 'a/deep/secret': 'in no version' })
+    await folder.sync.syncNow()
+    await assert.rejects(removeFile(folder, 'a'), /holds "a\/deep\/secret", which is not synced/)
+    assert.deepEqual([namesIn('a').length, namesIn('a/deep')], [3, ['leaf', 'secret']])
+    fs.rmSync(at('a/deep/secret'))
+    await removeFile(folder, 'a')
+    assert.ok(!fs.existsSync(at('a')))
+    const trashed = await Promise.all(folder.sync.trash.files.map((file) => folder.sync.trash.pathOf(file)))
+    assert.deepEqual(trashed.sort(), [COPY, 'a/deep/leaf', 'a/note.txt'].sort())
+  })
+
+  it('are known to be ignored before they are written', () => {
+    const paths = ['secret', 'a/secret/leaf', 'secret/', 'a/note.txt', 'b/']
+    assert.deepEqual(
+      paths.filter((path) => folder.sync.ignores(path)),
+      paths.slice(0, 3),
+    )
+  })
+
   const add = (path: string, content = 'new') => addFile(folder.record, path, () => [Buffer.from(content)])
 
   it('are added without replacing one, and once if an upload is repeated', async () => {

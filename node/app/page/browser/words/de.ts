@@ -9,6 +9,7 @@ import { deLearn } from './de-learn.ts'
 import { deMemory } from './de-memory.ts'
 import { deMesh } from './de-mesh.ts'
 import { deModels } from './de-models.ts'
+import { deOwners } from './de-owners.ts'
 import { dePalace } from './de-palace.ts'
 import { dePhone } from './de-phone.ts'
 import { dePractice } from './de-practice.ts'
@@ -27,6 +28,7 @@ export const de = {
   ...deState,
   ...deSync,
   ...deSearch,
+  ...deOwners,
   ...dePalace,
   ...dePhone,
   ...deModels,

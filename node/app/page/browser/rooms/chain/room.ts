@@ -1,15 +1,9 @@
 import { html, nothing, type TemplateResult } from 'lit'
-import type {
-  listEpochs,
-  listMotions,
-  showValidators,
-  voteOnMotion,
-  withdrawMotion,
-} from '../../../../../mesh/chain/routes.ts'
+import type { listEpochs, showValidators } from '../../../../../mesh/chain/routes.ts'
 import type { EpochRow, ValidatorsDocument } from '../../../../../mesh/chain/schemas.ts'
-import type { DocumentOf } from '../../../../../base/http/route.ts'
 import type { showStatus } from '../../../../../ops/status/routes.ts'
-import { get, list, post } from '../../api.ts'
+import { get, list } from '../../api.ts'
+import { showDialog } from '../../dialog.ts'
 import { clock, count, date, shortCid } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
@@ -19,18 +13,13 @@ import { tableOf } from '../../table.ts'
 import type { CheckedFile } from '../../verified.ts'
 import { hrefOf, placeAt } from '../content/places.ts'
 import { describeChecked, openEpoch, percent } from './epoch.ts'
+import './motions.ts'
 import { describeHeadline, describeSigned, titleOf } from './signed.ts'
 import { t } from '../../words.ts'
-
-type Motion = DocumentOf<typeof listMotions>['motions'][number]
 
 const PAGE = 20
 const MOST = 1000
 const DAY_MS = 86_400_000
-const DECIDED: Partial<Record<Motion['state'], string>> = {
-  carried: t('The motion has passed.'),
-  defeated: t('The motion has failed.'),
-}
 
 /** Shows the chain: its operators, their motions, and each epoch with its proof. */
 export default class ChainRoom extends Room {
@@ -41,10 +30,6 @@ export default class ChainRoom extends Room {
     (signal) => list<typeof listEpochs>('/api/v1/epochs', { limit: this.#limit }, signal),
     { kept: 'epochs', on: ['epoch'], restMs: 1000 },
   )
-  readonly #motions = new Live(this, (signal) => get<typeof listMotions>('/api/v1/motions', {}, signal), {
-    kept: 'motions',
-    on: ['motion'],
-  })
   readonly #validators = new Live(this, (signal) => get<typeof showValidators>('/api/v1/validators', {}, signal), {
     kept: 'validators',
     // A resolution begins to hold some epochs after its motion has passed.
@@ -58,11 +43,11 @@ export default class ChainRoom extends Room {
     { on: ['epoch', 'peer.connected', 'peer.disconnected'], restMs: 2000, everyMs: 5000 },
   )
   readonly #self = readSelf(this)
-  readonly #voting = new Action(this)
+  readonly #inviting = new Action(this)
   readonly #checking = new Action(this)
 
   override render(): TemplateResult {
-    const [epochs, validators, motions] = [this.#epochs.value, this.#validators.value, this.#motions.value?.motions]
+    const [epochs, validators] = [this.#epochs.value, this.#validators.value]
     const halt = this.#problem.value
     return html`<h1>${t('Chain')}</h1>
       <p class="quiet">
@@ -70,14 +55,15 @@ export default class ChainRoom extends Room {
       </p>
       ${halt && html`<p class="problem">${halt.code === 'E_MESH_NO_QUORUM' ? t('The chain has halted, so no vote is counted until it goes on.') : nothing} ${sentence(halt.message)}</p>`}
       <section>
-        <h2>${t('Operators')}</h2>
-        ${validators === undefined ? missing(this.#validators.error) : operatorsOf(validators)}
+        <header class="head">
+          <h2>${t('Operators')}</h2>
+          ${this.#invitation()}
+        </header>
+        ${this.#inviting.result} ${validators === undefined ? missing(this.#validators.error) : operatorsOf(validators)}
       </section>
       <section>
         <h2>${t('Motions')}</h2>
-        ${motions === undefined ? missing(this.#motions.error) : motions.map((motion) => this.#motion(motion))}
-        ${motions?.length === 0 ? html`<p class="quiet">${t('There are no open motions.')}</p>` : nothing}
-        ${this.#voting.result}
+        <chain-motions .validators=${validators} .canChange=${this.canChange}></chain-motions>
       </section>
       ${resolutionsOf(validators)}
       <section>
@@ -121,44 +107,12 @@ export default class ChainRoom extends Room {
     ${epochs.length < MOST ? nothing : html`<p class="quiet">${withCommands(t('Only the newest {0} epochs are shown. `kairos epoch ls --from HEIGHT` lists older ones.', count(MOST)))}</p>`}`
   }
 
-  #motion(motion: Motion): TemplateResult {
-    const { text, change, by, yes, no, state, holdsFrom, expires, deadline, awaited } = motion
-    const open = deadline === null ? t('Open until epoch {0}', expires) : t('Open until {0}', date(deadline))
-    const end = state === 'carried' ? t('Passed, takes effect at epoch {0}', holdsFrom) : open
-    return html`<div class="motion">
-      <p><b>${sentence(text)}</b> <span class="quiet">${t('Proposed by {0}.', by)}</span></p>
-      ${change.type === 'resolution' && change.document !== null ? html`<p><a href=${hrefOf(placeAt(change.document))}>${t('Read the document')}</a></p>` : nothing}
-      ${change.type === 'operator-remove' && motion.isAwaitedHere && change.cell !== this.#self.value?.cell ? html`<p>${t('Before you agree, move what {0} hosts for you.', change.cell)}</p>` : nothing}
-      <p>
-        ${t('{0} for it, {1} against it. {2}.', percent(yes), percent(no), end)}
-        ${awaited.length === 0 ? nothing : t('It waits for the vote of {0}.', awaited.join(', '))}
-      </p>
-      ${this.canChange && state === 'open' ? this.#ballot(motion) : nothing}
-    </div>`
-  }
-
-  /** Only a validator can vote, so the page of any other node of the operator says where to do it. */
-  #ballot({ id: motion, text, isAwaitedHere, isOwn }: Motion): TemplateResult | typeof nothing {
-    const self = this.#self.value
-    const own = this.#validators.value?.operators.find(({ cell }) => cell === self?.cell)
-    const voters = own?.members.filter(({ isValidator }) => isValidator) ?? []
-    if (voters.length === 0 || !(isAwaitedHere || isOwn)) return nothing
-    if (!voters.some(({ peerId }) => peerId === self?.peerId))
-      return html`<p class="quiet">
-        ${t('Your operator votes on the page of {0}.', voters.map(({ name }) => name).join(', '))}
-      </p>`
-    const vote = (verb: string, yes: boolean) =>
-      this.#voting.button(verb, () => post<typeof voteOnMotion>('/api/v1/motions/vote', { motion, yes }), {
-        ask: { loss: `${sentence(text)} ${t('A vote that decides the motion cannot be taken back.')}`, verb },
-        done: ({ state }) => `${t('The vote is counted.')} ${DECIDED[state] ?? ''}`,
-        class: '',
-      })
-    const withdraw = () => post<typeof withdrawMotion>('/api/v1/motions/withdraw', { motion })
-    const ask = { loss: t('The motion ends, and the votes on it are lost.'), verb: t('Withdraw it') }
-    return html`<div class="line">
-      ${isAwaitedHere ? [vote(t('Vote for it'), true), vote(t('Vote against it'), false)] : nothing}
-      ${isOwn ? this.#voting.button(ask.verb, withdraw, { ask, done: () => t('The motion is withdrawn.') }) : nothing}
-    </div>`
+  /** Only a validator can propose the admission. */
+  #invitation(): TemplateResult | typeof nothing {
+    const members = this.#validators.value?.operators.flatMap((operator) => operator.members) ?? []
+    const isValidator = members.some((one) => one.isValidator && one.peerId === this.#self.value?.peerId)
+    const invite = () => showDialog(() => import('./invite-owner.ts'))
+    return this.canChange && isValidator ? this.#inviting.button(t('Invite an owner'), invite) : nothing
   }
 
   #check(event: Event): void {

@@ -1,9 +1,7 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { DocumentOf } from '../../../../../base/http/route.ts'
 import type { addFolder } from '../../../../../files/folders/device/routes.ts'
-import type { showValidators } from '../../../../../mesh/chain/routes.ts'
-import type { showId } from '../../../../../ops/status/routes.ts'
-import { get, post } from '../../api.ts'
+import { post } from '../../api.ts'
 import { directoryField } from '../../desktop.ts'
 import { Dialog } from '../../dialog.ts'
 import { Action, type Field } from '../../action.ts'
@@ -12,18 +10,13 @@ import { sentence, withCommands } from '../../room.ts'
 import { save } from '../../save.ts'
 import '../../ticket.ts'
 import { t } from '../../words.ts'
+import { listOtherCells } from '../chain/operators.ts'
 import { hrefOf } from './places.ts'
 
 /** Makes a directory a private folder, and shows its recovery key until the person says that it is kept. */
 export default class AddFolderDialog extends Dialog {
   readonly #adding = new Action(this)
-  readonly #hosts = new Live(this, async (signal) => {
-    const [self, { operators }] = await Promise.all([
-      get<typeof showId>('/api/v1/id', {}, signal),
-      get<typeof showValidators>('/api/v1/validators', {}, signal),
-    ])
-    return operators.map(({ name }) => name).filter((name) => name !== self.cell)
-  })
+  readonly #hosts = new Live(this, listOtherCells)
   #added: DocumentOf<typeof addFolder> | undefined
 
   heading = (): string => (this.#added === undefined ? t('Add a private folder') : t('Keep the recovery key'))

@@ -1,9 +1,10 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import { repeat } from 'lit/directives/repeat.js'
-import { bytes, count, date } from '../../format.ts'
+import { bytes, count, date, list } from '../../format.ts'
 import { icon } from '../../icons.ts'
 import { Room } from '../../room.ts'
 import { locale, t } from '../../words.ts'
+import { countText, type Count } from './copies.ts'
 import { KIND_WORDS } from './kind-words.ts'
 import { downloadOf, isDirectory, type Entry } from './listing.ts'
 import { hrefOf } from './places.ts'
@@ -28,6 +29,12 @@ export function factsOf({ kind, size, time }: Pick<Entry, 'kind' | 'size' | 'tim
   const facts = [KIND_WORDS[kind], size === null ? [] : bytes(size), time === null ? [] : date(time)].flat()
   // A line may break only between two facts.
   return facts.map((fact) => fact.replaceAll(' ', '\u00a0')).join(' · ')
+}
+
+/** It is empty for what stays in the cell. */
+export function readersText({ share, public: isPublic }: Entry['readers'] = {}): string {
+  if (isPublic) return t('Public.')
+  return share === undefined ? '' : t('Shared with {0}.', share.includes('mesh') ? t('all owners') : list(share))
 }
 
 /** A table of entries, with the directories first. It sends `copies` and `remove` with an entry, and `more` at its end. */
@@ -90,7 +97,7 @@ class FileList extends Room {
 
   #row(entry: Entry, hasCopies: boolean): TemplateResult {
     const { place, name, kind, size, time, copies, pin, named } = entry
-    const keepers = keepersOf(pin ?? { expires: named?.expires ?? null })
+    const keepers = `${readersText(entry.readers)} ${keepersOf(pin ?? { expires: named?.expires ?? null })}`.trim()
     const download = downloadOf(entry)
     const label = t('Download {0}', name)
     const isReadable = size !== null && kind !== 'link' && (place.source === 'pin' || this.canChange)
@@ -137,22 +144,23 @@ class FileList extends Room {
   #versions({ name, named }: Entry, columns: number): TemplateResult | typeof nothing {
     if (named === undefined || named.count < 2 || !this.#opened.has(name)) return nothing
     return html`<tr class="below">
-      <td colspan=${columns}><name-versions .name=${name}></name-versions></td>
+      <td colspan=${columns}><name-versions .name=${name} .canChange=${this.canRemove}></name-versions></td>
     </tr>`
   }
 
   #remove(entry: Entry): TemplateResult | typeof nothing {
     const { pin, named, place, name } = entry
-    const isRemovable = place.source === 'folder' ? !isDirectory(entry) : pin ? isOwned(pin) : named?.isSet === false
+    const isRemovable = place.source === 'folder' || (pin ? isOwned(pin) : named?.isSet === false)
     if (!isRemovable) return nothing
     const label = place.source === 'folder' ? t('Delete {0}', name) : t('Unpin {0}', name)
     const remove = () => this.dispatchEvent(new CustomEvent('remove', { detail: entry, bubbles: true }))
     return html`<button class="link" aria-label=${label} title=${label} @click=${remove}>${icon('trash')}</button>`
   }
 
-  #copies({ held, planned, at, hasFailed }: NonNullable<Entry['copies']>, entry: Entry): TemplateResult {
-    const tone = held === planned ? 'good' : hasFailed ? 'bad' : 'watch'
-    const text = t('{0} of {1}', held, planned)
+  #copies(copies: Count, entry: Entry): TemplateResult {
+    const { held, planned, at, hasFailed, silent } = copies
+    const tone = held === planned && silent === undefined ? 'good' : hasFailed ? 'bad' : 'watch'
+    const text = countText(copies)
     return html`<button
       class="link"
       aria-label=${t('{0} copies of {1}', text, entry.name)}

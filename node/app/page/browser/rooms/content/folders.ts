@@ -23,6 +23,7 @@ import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
 import { problem, problemOfPart, Room, sentence, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
+import { listOtherCells } from '../chain/operators.ts'
 import { ConflictDialog, conflictIn } from './conflict.ts'
 import { folderPath } from './listing.ts'
 import { hrefOf, TOP } from './places.ts'
@@ -132,6 +133,28 @@ class FolderDetails extends Room {
     { on: [] },
   )
 
+  readonly #cells = new Live(this, listOtherCells)
+
+  #keeping({ cell: home, copies }: FolderStatus): TemplateResult | typeof nothing {
+    if (!this.canChange || this.folder.role !== 'owner' || copies === null) return nothing
+    const hostsOf = (now: FolderStatus['copies']) => (now ?? copies).hosts.map(({ host }) => host)
+    const button = (cell: string) => {
+      const work = async (): Promise<void> => {
+        // The parameter replaces the list, which may have changed meanwhile.
+        const now = await get<typeof showFolder>(folderPath(this.folder.name), {} as never)
+        await post(
+          folderPath(this.folder.name, 'hosts'),
+          { with: [...new Set([...hostsOf(now.copies), cell])] } as never,
+          'PUT',
+        )
+      }
+      const done = () => t('The list of copies shows the answer of {0}.', cell)
+      return this.action.button(t('Ask {0} to keep an encrypted copy', cell), work, { done })
+    }
+    const others = this.#cells.value?.filter((cell) => cell !== home && !hostsOf(copies).includes(cell)) ?? []
+    return others.length === 0 ? nothing : html`<p class="actions">${others.map(button)}</p>`
+  }
+
   #trashed({ id, path, at, stored, litter, superseded }: TrashedFile): TemplateResult {
     const restore = async (): Promise<string | undefined> => {
       const route = folderPath(this.folder.name, 'trash', 'restore')
@@ -151,7 +174,7 @@ class FolderDetails extends Room {
     const versions = this.#history.value?.versions ?? []
     const trashed = (this.#trash.value?.files ?? []).toSorted((a, b) => Number(a.stored) - Number(b.stored))
     return html`${problem(this.#status.error ?? this.#history.error ?? this.#trash.error)}
-    ${listOf(t('Who has a copy'), status === undefined ? [] : holdersOf(status))}
+    ${listOf(t('Who has a copy'), status === undefined ? [] : holdersOf(status))} ${status && this.#keeping(status)}
     ${listOf(
       t('Trash'),
       trashed.map((file) => this.#trashed(file)),

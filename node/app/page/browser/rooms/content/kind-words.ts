@@ -18,3 +18,15 @@ export const KIND_WORDS: Record<Kind, string> = {
   event: t('Event'),
   data: t('Data'),
 }
+
+const SHARE_KINDS = new Map([
+  ['name', t('Data set')],
+  ['pin', t('Pin')],
+  ['copy', t('Kept copy')],
+  ['folder', t('Private folder')],
+  ['public', t('Public pin')],
+  ['all', t('Everything')],
+])
+
+/** The rarer kinds keep the word of `kairos share ls`. */
+export const shareKindText = (kind: string): string => SHARE_KINDS.get(kind) ?? kind

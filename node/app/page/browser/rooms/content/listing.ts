@@ -4,14 +4,15 @@ import type { listDirectory, statContent } from '../../../../../files/content/ro
 import type { StatDocument } from '../../../../../files/content/schemas.ts'
 import type { listFolderFiles } from '../../../../../files/folders/device/routes.ts'
 import type { getPin } from '../../../../../files/pins/routes.ts'
-import type { CopyTotal } from '../../../../../files/pins/hosted-copies.ts'
-import { allNamesOf } from '../../../../../files/pins/marks/name-text.ts'
 import type { PinDocument } from '../../../../../files/pins/schemas.ts'
 import { textIn } from '../../../../../base/text/decode.ts'
 import { addressOf } from '../../address.ts'
 import { ApiError, get, list, queryOf, send } from '../../api.ts'
+import type { Count } from './copies.ts'
 import { kindOf, type Kind } from './kinds.ts'
+import { namesOf } from './names.ts'
 import { below, cidPathOf, type Place } from './places.ts'
+import { sharedNameOf } from './received-list.ts'
 
 export type Pin = Pick<PinDocument, 'cid' | 'name' | 'fileName' | 'added' | 'claims' | 'expires'>
 
@@ -26,7 +27,9 @@ export interface Entry {
   /** Only in a pin. */
   cid?: string
   /** Only at the top of a pin. */
-  copies?: (CopyTotal & { hasFailed?: boolean }) | undefined
+  copies?: Count | undefined
+  /** Only at the top of a pin: who else may read it. */
+  readers?: Pick<PinDocument, 'share' | 'public'> | undefined
   pin?: Pin
   /** Only for the newest version of a name, which comes without its pin. */
   named?: { count: number; isSet: boolean; expires: string | undefined }
@@ -108,10 +111,10 @@ export function pinAt({ root }: Place, signal: AbortSignal): Promise<PinDocument
   return get<typeof getPin>('/api/v1/pins/get', { path: root }, signal).catch(() => undefined)
 }
 
-/** The name of the pin that holds a place. */
+/** The name of the pin that holds a place. Content without one has the name under which it was opened. */
 export function nameAt(place: Place, pin: Pin | undefined): string | undefined {
-  const names = pin === undefined ? [] : allNamesOf(pin)
-  return names.find((name) => name === place.name) ?? names[0]
+  const names = pin === undefined ? [] : namesOf(pin)
+  return names.find((name) => name === place.name) ?? names[0] ?? place.name
 }
 
 async function openInPin(place: Place, signal: AbortSignal): Promise<Opened> {
@@ -121,7 +124,8 @@ async function openInPin(place: Place, signal: AbortSignal): Promise<Opened> {
     throw error
   })
   const [stat, pin] = await Promise.all([ifFile, pinAt(place, signal)])
-  const [name, time] = [place.path.at(-1) ?? nameAt(place, pin) ?? place.root, pin?.created ?? null]
+  const name = place.path.at(-1) ?? nameAt(place, pin) ?? (await sharedNameOf(place.root, signal)) ?? place.root
+  const time = pin?.created ?? null
   if (stat === undefined) {
     const kind = pin?.metadata['type'] === 'glyph' ? 'glyph' : 'data'
     return {

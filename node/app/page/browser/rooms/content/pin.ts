@@ -1,19 +1,20 @@
 import { html, nothing, type TemplateResult } from 'lit'
 import type { addPin, getPin, recoverPins, showPinStatus } from '../../../../../files/pins/routes.ts'
-import { allNamesOf } from '../../../../../files/pins/marks/name-text.ts'
-import type { PinCopy, PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
-import type { showValidators } from '../../../../../mesh/chain/routes.ts'
+import type { PinDocument } from '../../../../../files/pins/schemas.ts'
 import { Action, type Field } from '../../action.ts'
 import { get, post } from '../../api.ts'
 import { Dialog } from '../../dialog.ts'
-import { bytes, date, list, shortCid } from '../../format.ts'
+import { list, shortCid } from '../../format.ts'
 import { Live } from '../../live.ts'
-import { missing, problem, sentence } from '../../room.ts'
+import { missing, problem } from '../../room.ts'
 import { t } from '../../words.ts'
+import { copiesOf } from './copies.ts'
 import { nameAt } from './listing.ts'
+import { namesOf } from './names.ts'
 import type { Place } from './places.ts'
 import { isOwned, keepersOf, rename, unchanged, unpin } from './removal.ts'
 import { may, readSelf } from '../../rights.ts'
+import './sharing.ts'
 
 /** Shows one pin's holders and why a copy is missing, and changes or removes the pin. */
 export class PinDialog extends Dialog {
@@ -31,7 +32,6 @@ export class PinDialog extends Dialog {
     },
     { on: ['pin'], restMs: 1000, everyMs: 5000 },
   )
-  readonly #operators = new Live(this, (signal) => get<typeof showValidators>('/api/v1/validators', {}, signal))
   readonly #doing = new Action(this)
 
   constructor(place: Place, canChange: boolean) {
@@ -47,8 +47,7 @@ export class PinDialog extends Dialog {
     if (error?.code === 'E_PIN_UNKNOWN') return html`<p role="status">${t('This is no longer pinned.')}</p>`
     if (value === undefined) return html`${missing(error)}`
     const [pin, status] = value
-    const hosts = status.total?.at.filter((holder) => !status.copies.some(({ name }) => name === holder)) ?? []
-    const others = allNamesOf(pin).filter((name) => name !== this.heading())
+    const others = namesOf(pin).filter((name) => name !== this.heading())
     const canChange = this.#canChange && may(this.#self.value, 'pin.write', 'pin.own')
     const hasFailed = status.copies.some((copy) => copy.status.endsWith('_error'))
     const again = () => post<typeof recoverPins>('/api/v1/pins/recover', { path: pin.cid })
@@ -58,9 +57,10 @@ export class PinDialog extends Dialog {
       ${pin.share && html`<p>${t('Shared with')}: ${list(pin.share)}</p>`}
       <h3>${t('Copies')}</h3>
       <ul class="copies">
-        ${copiesOf(status)} ${hosts.map((host) => html`<li class="good">${host} ${t('has it')}</li>`)}
+        ${copiesOf(status)}
       </ul>
       ${canChange && hasFailed ? this.#doing.button(t('Try again now'), again, { done: () => t('The nodes try again.') }) : nothing}
+      ${canChange && !pin.isForeign ? html`<pin-sharing .pin=${pin} .name=${this.heading()} .keepers=${status.hosts?.map(({ host }) => host) ?? []}></pin-sharing>` : nothing}
       ${canChange ? this.#changes(pin) : nothing} ${this.#doing.result}`
   }
 
@@ -74,7 +74,7 @@ export class PinDialog extends Dialog {
       const isForJobs = this.#self.value?.role === 'full' && pin.claims!.every(({ kind }) => kind === 'job')
       return isForJobs ? remove(t('Unpin it anyway…'), true) : nothing
     }
-    const name = nameAt(this.#place, pin) ?? ''
+    const name = namesOf(pin).length === 0 ? '' : this.heading()
     const copies = (field: string, label: string, value: number) =>
       html`<label class="field">
         ${label} <input name=${field} type="number" min="-1" max="64" .value=${String(value)} required />
@@ -91,26 +91,7 @@ export class PinDialog extends Dialog {
         <p class="quiet">${t('-1 means every node')}</p>
         <button>${t('Save')}</button>
       </form>
-      ${this.#sharing(pin)} ${remove(t('Unpin…'), false)}`
-  }
-
-  #sharing(seen: PinDocument): TemplateResult | typeof nothing {
-    const { share = [] } = seen
-    const self = this.#self.value
-    const all = this.#operators.value?.operators.map(({ name }) => name) ?? []
-    const others = all.filter((cell) => cell !== self?.cell && !share.includes(cell))
-    if (!may(self, 'share.write') || share.includes('mesh') || others.length === 0) return nothing
-    const button = (cell: string) => {
-      const work = async () => {
-        // The parameter replaces the audience, which may have changed meanwhile.
-        const { share: now = [] } = await unchanged(seen, this.heading())
-        await post<typeof addPin>('/api/v1/pins/add', { path: seen.cid, share: [...now, cell], keepExpiry: true })
-      }
-      const verb = t('Share with {0}', cell)
-      const loss = t('{0} can then read {1}, and can keep it after the share ends.', cell, this.heading())
-      return this.#doing.button(`${verb}…`, work, { ask: { loss, verb }, done: () => t('It is shared.'), class: '' })
-    }
-    return html`<p class="actions">${others.map(button)}</p>`
+      ${remove(t('Unpin…'), false)}`
   }
 
   async #save(field: Field, seen: PinDocument, name: string): Promise<void> {
@@ -123,31 +104,6 @@ export class PinDialog extends Dialog {
     await rename(seen, name, field('name'))
     this.#place = { ...this.#place, name: field('name') }
   }
-}
-
-const WORDS: Partial<Record<PinCopy['status'], string>> = {
-  pinned: t('has it'),
-  pinning: t('is fetching it'),
-  pin_queued: t('will fetch it'),
-  pin_error: t('could not fetch it'),
-  cluster_error: t('does not answer'),
-}
-
-export function copiesOf({ copies }: PinStatusDocument): TemplateResult[] {
-  // Reasons contain peer ids, which are replaced with names.
-  const named = (text: string) => copies.reduce((told, { peerId, name }) => told.replaceAll(peerId, name), text)
-  return copies.map((copy) => copyOf(copy, named))
-}
-
-function copyOf({ name, status, reason, progress, proven }: PinCopy, named: (text: string) => string): TemplateResult {
-  const part = progress?.totalBytes ? t(' ({0} of {1})', bytes(progress.bytes), bytes(progress.totalBytes)) : ''
-  const isBad = status.endsWith('_error')
-  return html`<li>
-    <span class=${status === 'pinned' ? 'good' : isBad ? 'bad' : ''}
-      >${name} ${WORDS[status] ?? status.replaceAll('_', ' ')}</span
-    >${part} ${reason === null ? nothing : html`<span class="quiet">${sentence(named(reason.message))}</span>`}
-    ${proven === null ? nothing : html`<span class="quiet">${t('Proved {0}.', date(proven))}</span>`}
-  </li>`
 }
 
 customElements.define('pin-dialog', PinDialog)

@@ -13,7 +13,7 @@ import { Live } from '../../live.ts'
 import { missing, problem, Room } from '../../room.ts'
 import { t } from '../../words.ts'
 import { addButtons } from './drop.ts'
-import { factsOf, filterFor } from './files.ts'
+import { factsOf, filterFor, readersText } from './files.ts'
 import { downloadOf, isData, isDirectory, nameAt, open, pinAt, type Entry, type Opened } from './listing.ts'
 import { matches } from './names.ts'
 import { cidPathOf, glyphHref, hrefOf, TOP, type Place } from './places.ts'
@@ -62,7 +62,8 @@ class ContentPlace extends Room {
     const { error } = this.#opened
     const opened = error?.code === 'E_FOLDER_UNKNOWN' ? undefined : this.#opened.value
     const pin = this.#root.value?.pin
-    const rootName = source === 'folder' || root.startsWith('@') ? root : (nameAt(this.place, pin) ?? shortCid(root))
+    const pinName = nameAt(this.place, pin) ?? (path.length === 0 ? opened?.self.name : undefined) ?? root
+    const rootName = source === 'folder' || root.startsWith('@') ? root : pinName === root ? shortCid(root) : pinName
     const names = [rootName, ...path]
     const above = (length: number) => hrefOf({ ...this.place, path: path.slice(0, length) })
     const directory = above(opened === undefined || isDirectory(opened.self) ? path.length : -1)
@@ -77,7 +78,7 @@ class ContentPlace extends Room {
           ${opened && icon(opened.self.kind)}
           <div>
             <h1><bdi>${names.at(-1)}</bdi></h1>
-            <p class="quiet">${opened && factsOf(opened.self)} ${pin && keepersOf(pin)}</p>
+            <p class="quiet">${opened && factsOf(opened.self)} ${readersText(pin)} ${pin && keepersOf(pin)}</p>
           </div>
         </div>
         ${this.#actions(opened)}
@@ -85,6 +86,14 @@ class ContentPlace extends Room {
       ${this.#doing.result}
       ${source === 'folder' && path.length === 0 ? html`<synced-folders .only=${root} .canChange=${this.canChange}></synced-folders>` : nothing}
       ${opened === undefined ? missing(error) : html`${problem(error)} ${this.#inside(opened)} ${this.#addresses(opened)}`}
+      ${
+        root.startsWith('@') && path.length === 0
+          ? html`<section>
+              <h2>${t('Versions')}</h2>
+              <name-versions .name=${root.slice(1)}></name-versions>
+            </section>`
+          : nothing
+      }
     </div>`
   }
 
@@ -100,13 +109,13 @@ class ContentPlace extends Room {
   #pinActions(opened: Opened | undefined): TemplateResult {
     const { pin, url } = this.#root.value ?? {}
     const { path } = this.place
-    const shownName = pin && (nameAt(this.place, pin) ?? shortCid(pin.cid))
-    const entry = path.length === 0 && pin && entriesOfPin(pin).find(({ name }) => name === shownName)
+    const entries = pin && path.length === 0 ? entriesOfPin(pin) : []
+    const entry = entries.find(({ name }) => name === nameAt(this.place, pin)) ?? entries[0]
     const canUnpin = this.canChange && may(this.#self.value, 'pin.write', 'pin.own') && !pin?.isForeign
     const copy = () => navigator.clipboard.writeText(url!)
     return html`${url && !isLocal(url) && 'clipboard' in navigator ? this.#doing.button(t('Copy the public link'), copy, { done: () => t('Copied') }) : nothing}
     ${entry ? html`<button @click=${this.#send('copies', entry)}>${t('Copies and settings')}</button>` : nothing}
-    ${entry && canUnpin && isOwned(pin) ? html`<button class="danger" @click=${this.#send('remove', entry)}>${t('Unpin…')}</button>` : nothing}
+    ${entry && canUnpin && isOwned(pin!) ? html`<button class="danger" @click=${this.#send('remove', entry)}>${t('Unpin…')}</button>` : nothing}
     ${
       opened === undefined || !isDirectory(opened.self)
         ? html`<light-fetch
@@ -131,7 +140,7 @@ class ContentPlace extends Room {
     ${this.#doing.button(isList ? t('Deleted files') : t('Earlier versions'), changes)}
     ${this.canChange && folder?.role === 'owner' ? this.#doing.button(isList ? t('Links to files') : t('Send to somebody…'), links) : nothing}
     ${revealButton(location!, this.#doing)}
-    ${!isList && this.#canWrite ? html`<button class="danger" @click=${this.#send('remove', self)}>${t('Delete…')}</button>` : nothing}`
+    ${path !== '' && this.#canWrite ? html`<button class="danger" @click=${this.#send('remove', self)}>${t('Delete…')}</button>` : nothing}`
   }
 
   #send(type: 'copies' | 'remove', detail: Entry): () => void {

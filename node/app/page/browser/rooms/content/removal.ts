@@ -1,5 +1,5 @@
 /** Unpins a file or deletes it from its folder, if it is still what the person saw. */
-import type { listFolderFiles, removeFolderFile } from '../../../../../files/folders/device/routes.ts'
+import type { listFolderFiles, listFolders, removeFolderFile } from '../../../../../files/folders/device/routes.ts'
 import type { getName, removeName } from '../../../../../files/names/routes.ts'
 import type { NameDocument } from '../../../../../files/names/schemas.ts'
 import type { showNameHistory } from '../../../../../files/pins/name-routes.ts'
@@ -8,9 +8,9 @@ import { allNamesOf } from '../../../../../files/pins/marks/name-text.ts'
 import type { PinClaim, PinDocument } from '../../../../../files/pins/schemas.ts'
 import type { Action } from '../../action.ts'
 import { ApiError, get, post } from '../../api.ts'
-import { count, date, list } from '../../format.ts'
+import { bytes, count, date, list } from '../../format.ts'
 import { t } from '../../words.ts'
-import { folderPath, type Entry, type Pin } from './listing.ts'
+import { folderPath, isDirectory, type Entry, type Pin } from './listing.ts'
 import { renaming } from './names.ts'
 import { hrefOf, placeOf, TOP, type Place } from './places.ts'
 import { uploads } from './upload.ts'
@@ -150,17 +150,26 @@ function dropVersions(action: Action, cid: string, newest: NameDocument, ended?:
   return action.run(work, { ask: { loss, verb: t('Unpin') }, name: t('Unpin {0}', name), done })
 }
 
-/** Unpins an entry at the top, or deletes a file of a folder. */
-export function remove(action: Action, { place, name, time, pin }: Entry): Promise<boolean> {
+/** Unpins an entry at the top, or deletes a file or a directory of a folder. */
+export function remove(action: Action, entry: Entry): Promise<boolean> {
+  const { place, name, time, size, pin } = entry
   if (place.source === 'pin') return unpin(action, pin ?? place.root, name)
   const path = place.path.join('/')
-  const work = async (): Promise<void> => {
-    const { modified, stamp } = await get<typeof listFolderFiles>(folderPath(place, 'files'), { path } as never)
-    if (modified !== time || stamp === undefined) throw changed(name)
-    await post<typeof removeFolderFile>(folderPath(place, 'trash'), { path, seen: [stamp] } as never)
+  const work = async (): Promise<string> => {
+    const now = await get<typeof listFolderFiles>(folderPath(place, 'files'), { path } as never)
+    if (now.modified !== time || now.size !== size || now.stamp === undefined) throw changed(name)
+    await post<typeof removeFolderFile>(folderPath(place, 'trash'), { path, seen: [now.stamp] } as never)
     leave(place, hrefOf({ ...place, path: place.path.slice(0, -1) }))
+    // A folder pauses by itself if a large part of it vanishes.
+    const { folders } = await get<typeof listFolders>('/api/v1/folders', {})
+    return folders.some((one) => [one.name, one.id].includes(place.root) && one.state === 'paused')
+      ? t(
+          '{0} is deleted on this device. The folder is paused, so the other devices keep it until you resume it.',
+          name,
+        )
+      : t('{0} is deleted.', name)
   }
-  const loss = t('{0} is deleted on all devices. The folder’s trash and saved versions keep it for a while.', name)
-  const ask = { loss, verb: t('Delete') }
-  return action.run(work, { ask, name: t('Delete {0}', name), done: () => t('{0} is deleted.', name) })
+  const what = isDirectory(entry) ? t('{0} with all its files ({1})', name, bytes(size ?? 0)) : name
+  const loss = t('{0} is deleted on all devices. The folder’s trash and saved versions keep it for a while.', what)
+  return action.run(work, { ask: { loss, verb: t('Delete') }, name: t('Delete {0}', name), done: (text) => text })
 }

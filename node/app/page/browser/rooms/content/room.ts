@@ -16,12 +16,14 @@ import { PinDialog } from './pin.ts'
 import './place.ts'
 import { ALL_PINS, hrefOf, placeOf, TOP } from './places.ts'
 import './plans.ts'
+import './received.ts'
 import { remove } from './removal.ts'
 import { may, mayPin, readSelf } from '../../rights.ts'
 import './shares.ts'
 import { listTop } from './top.ts'
 import './uploads.ts'
 import type { ContentUploads } from './uploads.ts'
+import './usage.ts'
 import { t } from '../../words.ts'
 
 const PAGE = 200
@@ -102,6 +104,7 @@ export default class ContentRoom extends Room {
   readonly #drops = new Drops(this, (adding) => this.#add(adding))
   readonly #adding = new Action(this)
   readonly #removing = new Action(this)
+  readonly #opened = new Set<string>()
 
   override render(): TemplateResult {
     const place = placeOf(this.subpath)
@@ -139,10 +142,13 @@ export default class ContentRoom extends Room {
       .canChange=${canPin}
       .canRemove=${canChange && may(self, 'pin.write')}
     ></content-top>`
-    const canShare = canChange && may(self, 'share.write')
+    const canSync = canChange && may(self, 'folder.sync')
+    const leaving = html`<share-list .canChange=${canChange && may(self, 'share.write')}></share-list>`
+    const shares = html`<received-shares .canChange=${canSync}></received-shares>
+      ${this.#part(t('What leaves this cell'), leaving)}`
     return html`<div data-drop=${PINS}>
       <h1>${t('Content')}</h1>
-      <synced-folders .canChange=${canChange && may(self, 'folder.sync')}></synced-folders>
+      <synced-folders .canChange=${canSync}></synced-folders>
       <section>
         <header class="head">
           <h2>${t('Pinned files')}</h2>
@@ -150,9 +156,25 @@ export default class ContentRoom extends Room {
         </header>
         ${keyed(withManaged, pins)}
       </section>
-      ${may(self, 'share.read') ? html`<section><shares-part .canChange=${canShare}></shares-part></section>` : nothing}
+      ${may(self, 'share.read') ? shares : nothing}
+      ${may(self, 'pin.read') ? this.#part(t('What fills this node’s store'), html`<store-usage></store-usage>`) : nothing}
       <kairos-models .canChange=${canChange}></kairos-models> <learning-plans></learning-plans>
     </div>`
+  }
+
+  /** The node reads all its pins for such a part, so it is asked only while the part is open. */
+  #part(title: string, content: TemplateResult): TemplateResult {
+    const toggle = ({ target }: Event): void => {
+      if ((target as HTMLDetailsElement).open) this.#opened.add(title)
+      else this.#opened.delete(title)
+      this.requestUpdate()
+    }
+    return html`<section>
+      <details ?open=${this.#opened.has(title)} @toggle=${toggle}>
+        <summary>${title}</summary>
+        ${this.#opened.has(title) ? content : nothing}
+      </details>
+    </section>`
   }
 
   #add(adding: Adding): void {

@@ -1,14 +1,13 @@
 /** Loads the top of the file browser: the cell's names, and the pins that have none. This module draws nothing. */
 import type { listNames } from '../../../../../files/names/routes.ts'
-import { totalOf } from '../../../../../files/pins/copies/total-text.ts'
-import { allNamesOf } from '../../../../../files/pins/marks/name-text.ts'
 import type { listPins, listPinStatuses, showPinStatus } from '../../../../../files/pins/routes.ts'
 import type { PinDocument, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import { get } from '../../api.ts'
 import { shortCid } from '../../format.ts'
+import { countOf } from './copies.ts'
 import { kindOfFile, type Kind } from './kinds.ts'
 import { measure, type Entry } from './listing.ts'
-import { matches } from './names.ts'
+import { matches, namesOf } from './names.ts'
 import type { Place } from './places.ts'
 
 const [PAGE, FILTERED_PAGE] = [200, 1000]
@@ -16,12 +15,12 @@ const MAX_ASKED_SINGLY = 10
 const MAX_PAGES = 25
 
 /**
- * Glyphs, sessions, models and readings have rooms of their own, and the versions of folders and tenants are encrypted.
+ * Glyphs, sessions, models, readings and jobs have rooms of their own. What folders and tenants keep here is theirs.
  * A data set that another owner shares is named `@CELL/NAME`, and is there to be read.
  */
 function isManaged({ name, metadata, claims }: PinDocument): boolean {
   if (['glyph', 'practice', 'model'].includes(metadata['type'] ?? '')) return true
-  const kinds = ['glyph', 'privateglyph', 'folder', 'readings', ...(name.startsWith('@') ? [] : ['host'])]
+  const kinds = ['glyph', 'privateglyph', 'folder', 'readings', 'job', ...(name.startsWith('@') ? [] : ['host'])]
   return claims?.every(({ kind }) => kinds.includes(kind)) === true
 }
 
@@ -33,11 +32,20 @@ function guessKind(name: string): Kind {
 
 export function entriesOfPin(pin: PinDocument): Entry[] {
   const { cid, created, metadata, added = {} } = pin
-  const names = allNamesOf(pin)
+  const names = namesOf(pin)
   return (names.length === 0 ? [shortCid(cid)] : names).map((name) => {
     const kind = metadata['type'] === 'glyph' ? 'glyph' : guessKind(name)
     const place: Place = { source: 'pin', root: cid, path: [], ...(names.length > 1 && { name }) }
-    return { place, name, kind, size: null, time: Object.hasOwn(added, name) ? added[name]! : created, cid, pin }
+    return {
+      place,
+      name,
+      kind,
+      size: null,
+      time: Object.hasOwn(added, name) ? added[name]! : created,
+      cid,
+      pin,
+      readers: pin,
+    }
   })
 }
 
@@ -56,9 +64,7 @@ export interface PinsWanted {
   withManaged: boolean
 }
 
-function copiesIn(status: PinStatusDocument | undefined): Entry['copies'] {
-  return status && { ...totalOf(status), hasFailed: status.copies.some((copy) => copy.status.endsWith('_error')) }
-}
+const copiesIn = (status: PinStatusDocument | undefined): Entry['copies'] => status && countOf(status)
 
 /** @returns in `seen` also the names that the filter has left out */
 async function listNamed({ name: filter, limit }: PinsWanted, signal: AbortSignal) {
@@ -71,11 +77,13 @@ async function listNamed({ name: filter, limit }: PinsWanted, signal: AbortSigna
     const asked = filter === '' ? [] : hits.slice(0, MAX_ASKED_SINGLY).map(({ cid }) => cid)
     const statuses = await statusesOf(asked, {}, true, signal)
     for (const { name } of found.entries) seen.add(name)
-    for (const { name, kind, cid, time, count = 1, expires, total } of hits) {
-      const copies = total ?? copiesIn(statuses.find((status) => status.cid === cid))
+    for (const row of hits) {
+      const { name, kind, cid, time, count = 1, expires, total } = row
+      const status = statuses.find((one) => one.cid === cid)
+      const copies = total ?? copiesIn(status)
       const place: Place = { source: 'pin', root: cid, path: [], name }
       const named = { count, isSet: kind !== 'added', expires }
-      entries.push({ place, name, kind: guessKind(name), size: null, time, cid, copies, named })
+      entries.push({ place, name, kind: guessKind(name), size: null, time, cid, copies, named, readers: status ?? row })
     }
     after = found.next
   }

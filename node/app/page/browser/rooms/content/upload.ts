@@ -1,6 +1,8 @@
 /** Sends files to the node. The uploads belong to the page, so they go on when their room is left. */
+import type { DocumentOf } from '../../../../../base/http/route.ts'
 import type { AddRow } from '../../../../../files/content/schemas.ts'
 import { BLOCK_BYTES, encodeHeader, paddingOf } from '../../../../../files/content/tar/header.ts'
+import type { addFolderFile } from '../../../../../files/folders/device/routes.ts'
 import type { AddPinRow, PinStatusDocument } from '../../../../../files/pins/schemas.ts'
 import { addressOf } from '../../address.ts'
 import { ApiError, isAway, queryOf, refusalOf, rowsIn, send } from '../../api.ts'
@@ -21,7 +23,7 @@ export interface Upload extends Dropped {
   /** From 0 to 1. */
   sent: number
   /** `pending` waits on the node for a quorum, and `queued` waits in this browser for the node. */
-  state: 'sending' | 'kept' | 'pending' | 'queued' | 'failed'
+  state: 'sending' | 'kept' | 'pending' | 'queued' | 'ignored' | 'failed'
   cancelling: AbortController
   cid?: string
   /** The copies of its pin, as they were seen last. */
@@ -124,6 +126,13 @@ async function pin(upload: Upload): Promise<Upload['state']> {
     )) {
       if (!('pin' in row || 'pending' in row)) continue
       upload.cid = ('pin' in row ? row.pin : row.pending).cid
+      const setName = 'pin' in row ? row.pin.version?.setName : undefined
+      if (setName !== undefined)
+        upload.note = t(
+          'The readers of {0} still get its earlier version. `kairos name set {0} {1}` publishes this one.',
+          setName,
+          upload.cid,
+        )
       return 'pin' in row ? 'kept' : 'pending'
     }
   } catch (error) {
@@ -136,17 +145,24 @@ async function pin(upload: Upload): Promise<Upload['state']> {
 
 /** What is meant for a private folder never waits in the browser's store, which is not encrypted. */
 async function write(upload: Upload, into: Place): Promise<Upload['state']> {
-  let [bytes, renamed] = [0, 0]
+  let [bytes, renamed, ignored] = [0, 0, 0]
   for (const [below, file = new Blob()] of upload.files) {
     const path = [...into.path, below].join('/')
     const sent = (share: number) => (upload.sent = (bytes + share * file.size) / (upload.size || 1))
     const address = folderPath(into, 'content') + queryOf({ path })
-    const [answer] = await post<{ path: string }>(address, BYTES_TYPE, file, upload.cancelling, sent).catch((error) => {
+    const [answer] = await post<DocumentOf<typeof addFolderFile>>(
+      address,
+      BYTES_TYPE,
+      file,
+      upload.cancelling,
+      sent,
+    ).catch((error) => {
       if (upload.savedAs !== undefined) upload.note = t('The files that had arrived by then are in the folder.')
       throw error
     })
     if (answer === undefined) throw broken()
     upload.savedAs = answer.path.split('/')[into.path.length]!
+    ignored += Number(answer.isIgnored === true)
     renamed += Number(answer.path !== path)
     bytes += file.size
   }
@@ -154,7 +170,13 @@ async function write(upload: Upload, into: Place): Promise<Upload['state']> {
     upload.note = upload.isFolder
       ? t('Files that got a number, because their names were taken: {0}.', renamed)
       : t('Its name was taken, so it is called {0}.', upload.savedAs)
-  return 'kept'
+  if (ignored === 0) return 'kept'
+  const isWhole = ignored === upload.files.length
+  const left = isWhole
+    ? t('The folder’s rules leave it out. It lies on the node’s machine, and is not synced.')
+    : t('Files that the folder’s rules leave out, and that are not synced: {0}.', ignored)
+  upload.note = `${upload.note ?? ''} ${left}`
+  return isWhole ? 'ignored' : 'kept'
 }
 
 /** Sends content that was dropped while the node did not answer. */

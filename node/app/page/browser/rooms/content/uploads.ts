@@ -7,12 +7,12 @@ import { confirmed } from '../../confirm.ts'
 import { PageElement } from '../../element.ts'
 import { bytes, count, list } from '../../format.ts'
 import { Live } from '../../live.ts'
-import { problem, sentence } from '../../room.ts'
+import { problem, sentence, withCommands } from '../../room.ts'
 import { t } from '../../words.ts'
+import { copiesOf, countOf } from './copies.ts'
 import { directoryText, type Adding } from './drop.ts'
 import type { Dropped } from './dropped.ts'
 import { folderPath, open } from './listing.ts'
-import { copiesOf } from './pin.ts'
 import type { Place } from './places.ts'
 import { uploads, type Upload } from './upload.ts'
 
@@ -70,8 +70,10 @@ class ContentUploads extends PageElement {
 
   override render(): TemplateResult {
     const all = uploads.all.filter(({ state }) => state !== 'queued')
-    const [held, saved] = [all.filter(isHeld), all.filter(isSaved)].map((done) => (done.length > MAX_DONE ? done : []))
-    const single = all.filter((upload) => !(isHeld(upload) ? held : isSaved(upload) ? saved : undefined)?.length)
+    const [held, saved] = [all.filter(isFinished), all.filter(isSaved)].map((done) =>
+      done.length > MAX_DONE ? done : [],
+    )
+    const single = all.filter((upload) => !(isFinished(upload) ? held : isSaved(upload) ? saved : undefined)?.length)
     const summary = (done: Upload[], text: string) =>
       done.length === 0
         ? nothing
@@ -123,14 +125,18 @@ async function noteUnsynced(added: readonly Upload[], into: Place): Promise<void
 }
 
 function isHeld({ status }: Upload): boolean {
-  return status !== undefined && status.copies.length > 0 && status.copies.every(({ status }) => status === 'pinned')
+  const { held = 0, planned } = status === undefined ? {} : countOf(status)
+  return held > 0 && held === planned
 }
+
+const isFinished = (upload: Upload): boolean => isHeld(upload) && upload.note === undefined
 
 const isSaved = ({ into, state, note }: Upload): boolean => into !== undefined && state === 'kept' && note === undefined
 
 function stateOf(upload: Upload): string {
   const { state, sent, into } = upload
   if (state === 'failed') return t('Not kept')
+  if (state === 'ignored') return t('Ignored')
   if (state === 'sending' && sent < 1) return t('{0} % sent', Math.floor(sent * 100))
   if (state === 'pending') return t('Only this node has it so far. The cell pins it as soon as it can.')
   if (state === 'kept' && into !== undefined) return t('In the private folder {0}', directoryText(into))
@@ -155,7 +161,7 @@ function cardOf(upload: Upload): TemplateResult {
             ${copiesOf(status)}
           </ul>`
     }
-    ${problem(error)} ${note === undefined ? nothing : html`<p class="watch">${note}</p>`}
+    ${problem(error)} ${note === undefined ? nothing : html`<p class="watch">${withCommands(note)}</p>`}
   </section>`
 }
 

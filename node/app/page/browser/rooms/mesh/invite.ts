@@ -59,18 +59,12 @@ export default class InviteDialog extends Dialog {
       ${this.#role === 'light' ? this.#sharing() : nothing} ${this.#role === 'full' ? alwaysOnField() : nothing}
       <div class="line">
         ${this.#hasFolder ? nothing : html`<label class="field">${t('Number of machines')} <input name="uses" type="number" min="1" max=${MAX_TICKET_USES} value="1" required /></label>`}
-        <label class="field">
-          ${t('Valid for')}
-          <select name="expires">
-            <option value="3600">${t('an hour')}</option>
-            <option value="86400" selected>${t('a day')}</option>
-            <option value="604800">${t('a week')}</option>
-          </select>
-        </label>
+        ${expiryField()}
       </div>
       ${this.#asking.result}
       ${this.#asking.error?.code === 'E_NO_HTTPS' ? this.#asking.button(t('Set up HTTPS'), () => showDialog(() => import('./https.ts'))) : nothing}
       <button class="main">${t('Make a link')}</button>
+      ${this.#hasFolder ? nothing : html`<p class="quiet">${t('These machines become part of your cell.')} <a href="#/chain">${t('Another owner is invited in the room Chain.')}</a></p>`}
     </form>`
   }
 
@@ -150,7 +144,18 @@ function forPhone(url: string, { expires, warning }: InviteDocument): TemplateRe
     </p>`
 }
 
-function advice(given: InviteDocument['warning']): TemplateResult | typeof nothing {
+export function expiryField(): TemplateResult {
+  return html`<label class="field">
+    ${t('Valid for')}
+    <select name="expires">
+      <option value="3600">${t('an hour')}</option>
+      <option value="86400" selected>${t('a day')}</option>
+      <option value="604800">${t('a week')}</option>
+    </select>
+  </label>`
+}
+
+export function advice(given: InviteDocument['warning']): TemplateResult | typeof nothing {
   if (given === undefined) return nothing
   return html`<div class="problem">
     <p>${sentence(given.message)}</p>
