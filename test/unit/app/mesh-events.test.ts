@@ -1,7 +1,8 @@
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
+import { commandBody, sealCommand } from '../../../consensus/chain/index.ts'
 import { publishChainEvents } from '../../../node/mesh/chain/events.ts'
-import { changeText } from '../../../node/mesh/chain/motions/rows.ts'
+import { changeText, describeFailed } from '../../../node/mesh/chain/motions/rows.ts'
 import { cidBytes, fakeChain, MESH_STATE, motionOf } from '../../helpers/chain/fake-mesh.ts'
 import { EPOCH } from '../../helpers/chain/fake-chain-operations.ts'
 
@@ -52,6 +53,21 @@ describe('events of the chain', () => {
       [10, 'closed', idOf(2)],
       [11, 'holds', idOf(1)],
     ])
+  })
+
+  it('tell how a motion has ended which the state forgets in that very epoch', () => {
+    const [motion, by] = [motionOf(1), new Uint8Array(32).fill(9)]
+    const state = { ...MESH_STATE, validators: [motion.by, by].map((key) => ({ key, power: 1 })) }
+    const about = { mesh: state.mesh, by, motion: motion.id }
+    const commands = [
+      { kind: 'vote', ...about, yes: false },
+      { kind: 'withdraw', ...about },
+      { kind: 'vote', ...about, motion: motionOf(2).id, yes: false },
+    ] as const
+    const ends = commands.map((one) =>
+      describeFailed(motion, state, [sealCommand(commandBody(one), new Uint8Array(64))]),
+    )
+    expect(ends.map((end) => end.state)).to.deep.equal(['defeated', 'withdrawn', 'lapsed'])
   })
 
   it('name who contradicted itself, once that is in an epoch', async () => {

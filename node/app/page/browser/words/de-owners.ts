@@ -102,4 +102,7 @@ export const deOwners = {
   'The motion {0} was voted down: {1}': 'Der Antrag {0} wurde abgelehnt: {1}',
   'The motion {0} was withdrawn: {1}': 'Der Antrag {0} wurde zurückgezogen: {1}',
   'The motion {0} lapsed: {1}': 'Der Antrag {0} ist verfallen: {1}',
+  'since {0}': 'seit {0}',
+  'Copies missing': 'Fehlende Kopien',
+  'Not confirmed by {0}': 'Nicht bestätigt von {0}',
 } as const

@@ -69,11 +69,12 @@ function copyOf({ name, status, reason, progress, proven }: PinCopy, named: (tex
   </li>`
 }
 
-function hostedOf({ host, state, message, proven }: HostedCopy): TemplateResult {
+function hostedOf({ host, state, message, since, proven }: HostedCopy): TemplateResult {
   const [tone, text] = HOSTED[state]
+  // The reason why a keeper cannot be reached is a network error, which tells an owner nothing more.
+  const more = state === 'unreachable' ? t('since {0}', date(since)) : message && `(${message})`
   return html`<li>
-    <span class=${tone}>${host} ${text}</span>
-    ${message === '' ? nothing : html`<span class="quiet">(${withCommands(message)})</span>`} ${provedAt(proven)}
+    <span class=${tone}>${host} ${text}</span> <span class="quiet">${withCommands(more)}</span> ${provedAt(proven)}
   </li>`
 }
 

@@ -78,7 +78,8 @@ class ContentPlace extends Room {
           ${opened && icon(opened.self.kind)}
           <div>
             <h1><bdi>${names.at(-1)}</bdi></h1>
-            <p class="quiet">${opened && factsOf(opened.self)} ${readersText(pin)} ${pin && keepersOf(pin)}</p>
+            <p class="quiet">${opened && factsOf(opened.self)}</p>
+            <p class="quiet">${readersText(pin)} ${pin && keepersOf(pin)}</p>
           </div>
         </div>
         ${this.#actions(opened)}

@@ -23,6 +23,7 @@ import type NodeDialog from './node.ts'
 import { firingOf, nodesOf, overviewOf, sizesOf, type OverviewData, type MeshNode, type Overview } from './overview.ts'
 import { isNewcomer } from './steps.ts'
 import type { VerifiedEpoch } from '../../verified.ts'
+import { followKeepers } from './keepers.ts'
 import { t } from '../../words.ts'
 
 const PEERS = ['peer.connected', 'peer.disconnected', 'peer.revoked'] as const
@@ -62,6 +63,7 @@ export default class MeshRoom extends Room {
     on: ['motion', 'cell'],
     everyMs: 60_000,
   })
+  readonly #keepers = followKeepers(this, () => this.#validators.value?.operators[1] !== undefined)
   readonly #lacking = new Live(
     this,
     (signal) => get<typeof listPinStatuses>('/api/v1/pins/statuses', { statuses: LACKING, limit: MAX_LACKING }, signal),
@@ -141,7 +143,7 @@ export default class MeshRoom extends Room {
         ${this.#steps(known, nodes)}
         ${nodes.length === 1 && nodes[0]!.t === null ? nothing : html`<mesh-picture .nodes=${nodes} .sizes=${sizesOf(known)} .summaries=${known.coherence?.cells}></mesh-picture>`}
         <dl class="figures">
-          ${known.sync && syncFigures(known.sync)} ${held(known, this.#lacking.error)}
+          ${known.sync && syncFigures(known.sync)} ${held(known, this.#lacking.error)} ${this.#keepers()}
           ${this.#newest(status.chain.height)}
         </dl>
       </div>
