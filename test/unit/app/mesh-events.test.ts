@@ -29,7 +29,7 @@ describe('events of the chain', () => {
   it('tell when a motion is opened and carried, when it holds, and when it is closed without', () => {
     const { chain, told } = watched()
     const at = (height: number, ...motions: ReturnType<typeof motionOf>[]) =>
-      chain.finish({ ...MESH_STATE, height, motions })
+      chain.finish({ ...MESH_STATE, height, motions, validators: [{ key: motionOf(1).by, power: 1 }] })
     at(8, motionOf(1), motionOf(2))
     at(9, motionOf(1, { carried: 9 }), motionOf(2))
     at(11, motionOf(2))
