@@ -8,6 +8,7 @@ export type ErrorCase =
   | 'operator-exists'
   | 'operator-forgotten'
   | 'invalid-parameter'
+  | 'earlier-release'
   | 'limited-node'
   | 'missing-keys'
   | 'missing-store'

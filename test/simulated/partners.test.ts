@@ -1,8 +1,10 @@
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { awaitReady, LEFT_MESH } from '../../node/ops/admin/bring-up.ts'
 import { Household } from '../helpers/cell/household.ts'
+import { ROOT } from '../helpers/kairos.ts'
 import { eventually } from '../helpers/processes.ts'
 
 let mesh: Household
@@ -94,6 +96,8 @@ describe('partners', function () {
   })
 
   it('are taken out of an audience one by one', async () => {
+    const mistyped = await output('alpha', 'share rm survey --from gamma')
+    expect(mistyped, mistyped).to.include('share rm name survey --from gamma')
     expect(await did('alpha', 'share rm name survey --from gamma')).to.include('with gamma has ended')
     expect(await did('alpha', 'share ls')).not.to.include('gamma')
     expect(await output('alpha', 'share rm name survey --from gamma')).to.include('no cell gamma in the audience')
@@ -105,6 +109,27 @@ describe('partners', function () {
     await did('alpha', 'share rm name open --from beta')
     expect(await did('alpha', 'share ls')).to.match(/^name +open +gamma /m)
     expect(await did('gamma', `cat ${first}/data`)).to.equal('first')
+  })
+
+  it('read a shared pin by its name once its owner has followed either hint', async () => {
+    await publish('alpha', 'plain', 'plain')
+    expect(await output('alpha', `add -r ${path('plain')} --share beta`)).to.include('add --name NAME to share a name')
+    const hinted = 'name set plain @plain --share'
+    await says('beta', 'cat @alpha/plain/data', new RegExp(`${hinted} CELL`))
+    await did('alpha', `${hinted} beta`)
+    await says('beta', 'cat @alpha/plain/data', /^plain/)
+    await publish('alpha', 'other', 'other', ' --share beta')
+    await publish('alpha', 'other', 'other', ' --share beta --name other')
+    await says('beta', 'cat @alpha/other/data', /^other/)
+  })
+
+  it('list the shared glyphs of each other, and not the private ones', async () => {
+    await did('alpha', `glyph add ${join(ROOT, 'bootstrap/glyphs/box.md')} -q`)
+    expect(await did('beta', 'share ls')).not.to.match(/^glyph /m)
+    const cid = (await did('alpha', `glyph add ${join(ROOT, 'bootstrap/glyphs/box.md')} -q --share mesh`)).trim()
+    expect(await did('alpha', 'share ls')).to.match(/^glyph .* mesh /m)
+    expect(await did('beta', 'share ls')).to.match(new RegExp(`^glyph .* alpha +kairos glyph show ${cid}`, 'm'))
+    await did('beta', `glyph show ${cid}`)
   })
 
   it('are refused before any timeout, and alike for private and missing content', async () => {
@@ -272,7 +297,10 @@ describe('a partnership that ends', function () {
     expect(await output('beta', 'cat @alpha/survey/data'))
       .to.match(left)
       .and.include('name set survey ')
-    expect(await output('beta', 'cat @alpha/open/data')).to.match(left)
+    for (const command of ['cat @alpha/open/data', 'kv get shared/door --cell alpha', 'name history @alpha/survey'])
+      expect(await output('beta', command), command)
+        .to.match(left)
+        .and.not.include('try again')
     await did('beta', `name set survey ${old}`)
     expect(await did('beta', 'cat @survey/data')).to.equal('before')
     await says('beta', 'folder status photos', left)

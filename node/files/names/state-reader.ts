@@ -13,7 +13,7 @@ import { verify } from '../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { acceptsStale } from '../../base/http/call-signals.ts'
 import { callNode } from '../../mesh/calls/index.ts'
-import { startStopwatch } from '../../mesh/cell/index.ts'
+import { isOutOfMesh, startStopwatch } from '../../mesh/cell/index.ts'
 import { fullNodesOf } from '../../mesh/membership/index.ts'
 import { askState } from './peer-routes.ts'
 
@@ -44,7 +44,7 @@ export interface StateQuestion<T> {
   failure(why: string): Error
 }
 
-type ReaderNode = Pick<NodeContext, 'chain' | 'network' | 'membership' | 'clock' | 'store'>
+type ReaderNode = Pick<NodeContext, 'chain' | 'network' | 'membership' | 'clock' | 'store' | 'cellState' | 'refusals'>
 
 /** Reads from the newest state that a majority of a cell has signed, and never from an older one than before. */
 export class StateReader {
@@ -136,7 +136,12 @@ export class StateReader {
       }
     }
     const reason = reasons.find((one) => codeOf(one) !== 'E_PEER_UNREACHABLE') ?? reasons[0]
-    throw question.failure(reason === undefined ? 'none of its members is known' : messageOf(reason))
+    const failure = question.failure(reason === undefined ? 'none of its members is known' : messageOf(reason))
+    const own = this.#node.membership.self.cell
+    if (cell === own || !isOutOfMesh(this.#node)) throw failure
+    throw new CodedError(codeOf(failure), `this cell, ${own}, has left the mesh, so ${cell} no longer answers it`, {
+      hint: '`kairos doctor` says how to return',
+    })
   }
 
   /** The order is random, so that a member which withholds a new state is not asked first every time. */

@@ -1,6 +1,13 @@
 // Finds one page of the agreed pins that match a filter, through the index that leaves the fewest pins to look at.
-import { isMemoryPin, pinOf, pins, type AgreedPin, type Tree } from '../../../consensus/cell-state/index.ts'
-import { claimantOf, OWNER, VERSIONS } from './claims/claims.ts'
+import {
+  isMemoryPin,
+  pinOf,
+  pins,
+  storedClaims,
+  type AgreedPin,
+  type Tree,
+} from '../../../consensus/cell-state/index.ts'
+import { claimantOf, GLYPH, OWNER, VERSIONS } from './claims/claims.ts'
 import { claimsOn } from './claims/claims-on.ts'
 import { claimedIn, isHiddenBy, reservedFor } from './claims/readers.ts'
 import { namesOn } from './claims/version-claims.ts'
@@ -70,9 +77,12 @@ function matcher({ cell, mesh }: AgreedInit, { name, ...filter }: PinFilter): (p
 /** The plain copies that a cell keeps for another are there to be read, so they are no pins of a feature. */
 function isOfFeatures(tree: Tree, pin: AgreedPin): boolean {
   const isOfModel = pin.metadata['type'] === 'model'
+  // A light node with `pin.own` keeps its glyphs with a claim that stands for the owner's.
+  const stored = pin.metadata['type'] === GLYPH ? storedClaims(tree, pin) : []
+  const isOfGlyphs = stored.length > 0 && stored.every(({ by }) => by !== OWNER)
   return !claimsOn(tree, pin).some(({ by }) => {
     const { kind, id = '' } = claimantOf(by)
-    if (by === OWNER) return !isEpochPin(pin) && !(KEPT_FOR in pin.metadata)
+    if (by === OWNER) return !isOfGlyphs && !isEpochPin(pin) && !(KEPT_FOR in pin.metadata)
     return (
       by === VERSIONS || kind === 'token' || (kind === 'name' && !isOfModel) || (kind === 'host' && !id.includes('/'))
     )

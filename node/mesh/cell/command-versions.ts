@@ -28,6 +28,12 @@ function passedOnVersions(heads: Readonly<Record<string, string>> | undefined): 
   return new Map(entries.map(([id, version]) => [Number(id), versionOf(version)]))
 }
 
+/** Whether this node, the full node with these heads, or a member that it names, knows only commands before a version. */
+export function showsEarlier(heads: Readonly<Record<string, string>> | undefined, version: number): boolean {
+  const told = heads?.[HEAD] === undefined ? [] : [versionOf(heads[HEAD]), ...passedOnVersions(heads).values()]
+  return [ownVersion(version), ...told].some((one) => one < version)
+}
+
 export interface CommandVersionsInit {
   /** Stores each member's announced version, so that an offline member does not block new commands. */
   store: Pick<Sublevel, 'get' | 'put'>
@@ -156,9 +162,11 @@ export class CommandVersions {
   #outdated(lacks: readonly OutdatedMember[], type: string, version: number): CodedError {
     const names = this.#namesOf(lacks)
     const { peerId, known } = lacks[0]!
+    const details = lacks.some((one) => one.known !== undefined) ? { kind: 'earlier-release' as const } : undefined
     if (peerId === this.#init.self)
       return new CodedError('E_MEMBER_OUTDATED', `the command ${type} is not used while its release is on trial`, {
         hint: 'try again when `kairos update status` shows that the release is confirmed',
+        details,
       })
     const why =
       known === undefined
@@ -166,6 +174,7 @@ export class CommandVersions {
         : `does not know the command ${type} yet: it knows version ${known} of the cell's commands, not ${version}`
     return new CodedError('E_MEMBER_OUTDATED', `${names[0]} ${why}`, {
       hint: `start ${names.join(', ')} with this release and try again; \`kairos member rm NAME --lost\` removes a member that is gone for good`,
+      details,
     })
   }
 }

@@ -114,6 +114,7 @@ function rowOf(cell: string, { kind, name, label, isWritable }: Offer): Received
     all: command('name ls', [`${cell}/`]),
     name: command('get', [`@${cell}/${name}`]),
     pin: command('get', [name]),
+    glyph: command('glyph show', [name]),
     folder: command('folder join', [name.slice(0, 12), 'DIRECTORY', '--cell', cell]),
   }
   const reading = Object.hasOwn(readers, kind) ? readers[kind]! : null

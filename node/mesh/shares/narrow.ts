@@ -1,5 +1,5 @@
 import { requestOf } from '../../../consensus/cell-state/index.ts'
-import { command, formatCommand } from '../../../protocols/shared/advice.ts'
+import { command, formatCommand, type Command } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { includesCell, MESH, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -13,6 +13,12 @@ export async function endSharesWith({ cellState }: NodeContext, cell: string, si
     signal.throwIfAborted()
     if (audience.includes(cell)) await cellState!.submit(requestOf(shareNarrow, { key, without: [cell] }))
   }
+}
+
+/** Returns the command that ends a share for some cells only, or null if it has none. */
+export function endingFor({ kind, name, end }: Shared, cells: readonly string[]): Command | null {
+  const subject = kind === ALL.kind ? [kind] : [kind, name]
+  return end === undefined ? command('share rm', [...subject, '--from', cells.join(',')]) : null
 }
 
 /**
@@ -53,8 +59,7 @@ export async function narrow(
     (one.kind === ALL.kind || one.name === meant[0]!.name)
   const left = all.find((one) => (meant.includes(one) || coversIt(one)) && !ended.includes(one) && isAffected(one))
   if (left === undefined) return ended.map((one) => ({ ...one, audience: from.filter((cell) => isIn(one, cell)) }))
-  const subject = left.kind === ALL.kind ? [left.kind] : [left.kind, left.name]
-  const end = left.end === undefined ? command('share rm', [...subject, '--from', from.join(',')]) : left.end
+  const end = left.end === undefined ? endingFor(left, from) : left.end
   throw new CodedError('E_INVALID_INPUT', `the cell still shares ${what} with ${left.audience.join(', ')}`, {
     hint: end === null ? 'this share cannot be ended' : `run ${formatCommand(end)}`,
   })

@@ -15,7 +15,7 @@ import { listAllOpenings } from '../cell/index.ts'
 import { recordShare } from './any-role.ts'
 import { ALL, audienceOf, sharesOfKind } from './commands.ts'
 import { Inbox } from './inbox.ts'
-import { narrow } from './narrow.ts'
+import { endingFor, narrow } from './narrow.ts'
 import { offersTo, tellPartners } from './offers.ts'
 import { listOffers, readAudiences, setAudience, tellOffers } from './peer-routes.ts'
 import type { Received } from './received.ts'
@@ -184,8 +184,9 @@ async function end(
   const meant = all.filter((one) => one.kind === kind && [one.name, one.label].includes(name))
   const what = name === ALL.name ? kind : `the ${kind} ${name}`
   if (meant.length === 0) {
-    const near = all.find((one) => [one.name, one.label].includes(name === ALL.name ? kind : name))
-    const instead = near && rowOf(near).end
+    const named = all.filter((one) => [one.name, one.label].includes(name === ALL.name ? kind : name))
+    const near = named.find((one) => one.end === undefined) ?? named[0]
+    const instead = near && rowOf(from === undefined ? near : { ...near, end: endingFor(near, from) }).end
     throw new CodedError('E_SHARE_UNKNOWN', `found no share to end for ${what}`, {
       hint: instead ? `did you mean \`${instead}\`?` : 'give the kind and the name as `kairos share ls` shows them',
     })

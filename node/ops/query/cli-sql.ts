@@ -27,7 +27,9 @@ export async function printSql(io: Io, client: Client, { statement, params, flag
       },
     )
   const limitMs = flags.computeFor && 1000 * flags.computeFor
-  const answer = await querySql(client, statement, { peer, peers, cell, role, label, limitMs, signal: io.signal })
+  const noteAll = async () => io.flags.json || Promise.all(topicsIn(statement).map(note))
+  const options = { peer, peers, cell, role, label, limitMs, signal: io.signal }
+  const [answer] = await Promise.all([querySql(client, statement, options), noteAll()])
   const head = answer.columns.map((name) => printable(name).toUpperCase())
   await io.document(answer, () =>
     table(
@@ -35,7 +37,6 @@ export async function printSql(io: Io, client: Client, { statement, params, flag
       answer.rows.map((row) => row.map(cellOf)),
     ),
   )
-  if (!io.flags.json) await Promise.all(topicsIn(statement).map(note))
   if (flags.partial === undefined && flags.watch === undefined)
     return requireWhole(answer, 'start those nodes or leave them out of the choice; --partial accepts this result')
   for (const { table: name, node, why } of answer.gaps)

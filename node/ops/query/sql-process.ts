@@ -1,6 +1,5 @@
 // Nothing can interrupt `node:sqlite` within a process, so a statement runs in one of its own.
 import { spawn } from 'node:child_process'
-import { text } from 'node:stream/consumers'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { printable } from '../../base/cli/text.ts'
 
@@ -23,7 +22,7 @@ const WATCH = `const end = performance.now() + require('node:worker_threads').wo
 setInterval(() => (performance.now() > end || process.memoryUsage.rss() > ${MAX_PROCESS_BYTES}) && process.kill(process.pid, 'SIGKILL'), 20)`
 
 const PROGRAM = `const database = new (require('node:sqlite').DatabaseSync)(':memory:')
-const answer = (value) => process.stdout.write(JSON.stringify(value), () => process.exit())
+const answer = (value) => process.stdout.write(JSON.stringify(value) + '\\n', () => process.exit())
 const plain = (value) => (typeof value === 'bigint' ? (Number.isSafeInteger(Number(value)) ? Number(value) : String(value)) : value instanceof Uint8Array ? value.toHex() : value)
 require('node:stream/consumers').json(process.stdin).then(({ statement, tables, limitMs }) => {
   database.exec('PRAGMA temp_store = MEMORY; BEGIN')
@@ -53,10 +52,15 @@ export function startComputing(limitMs: number, signal: AbortSignal): Computing 
     [Symbol.dispose]: () => void child.kill('SIGKILL'),
     async run(statement, tables) {
       child.stdin.end(JSON.stringify({ statement, tables, limitMs }))
-      const output = await text(child.stdout)
+      let output = ''
+      // The process takes longer to end than a small statement takes, so the end of the line is enough.
+      for await (const chunk of child.stdout.setEncoding('utf8')) {
+        output += chunk
+        if (chunk.endsWith('\n')) break
+      }
       signal.throwIfAborted()
       if (failure !== undefined) throw failure
-      if (!output.endsWith('}'))
+      if (!output.endsWith('\n'))
         throw new CodedError('E_TIMEOUT', `the statement took more than ${limitMs / 1000} s, or more than 2 GiB`, {
           hint: 'join the tables on node_id, end a recursion with LIMIT, or raise the limit on time',
         })

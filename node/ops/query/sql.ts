@@ -103,10 +103,10 @@ export async function querySql(
   statement: string,
   { limitMs = USUAL_LIMIT_MS, signal, ...choice }: SqlChoice & { limitMs?: number | undefined; signal: AbortSignal },
 ): Promise<SqlAnswer> {
+  // The process starts while the statement is checked and the nodes answer.
+  using computing = startComputing(limitMs, signal)
   const topics = topicsIn(statement)
   const tables = listTables().filter(({ topic }) => topics.includes(topic))
-  // The process starts while the nodes answer.
-  using computing = startComputing(limitMs, signal)
   const [gaps, room] = [[] as SqlGap[], { rows: MAX_ROWS, chars: MAX_CHARS }]
   async function fill(table: Table) {
     const { cursor, maxRows } = declaredTable('queries')[table.topic]!

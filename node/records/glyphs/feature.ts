@@ -10,5 +10,6 @@ export const glyphs = defineFeature({
   errors: ERRORS,
   routes: () => import('./routes.ts'),
   service: () => import('./service.ts'),
+  offered: async (node) => (await import('./offered.ts')).listOffered(node),
   onDemand: { paths: ['/api/v1/glyphs'] },
 })

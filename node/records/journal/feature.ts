@@ -8,13 +8,16 @@ import type { KeptRemark } from './remarks/format.ts'
 import type { MemoryDocument, WitnessRow } from './schemas.ts'
 
 export type SoughtSnapshot = { cid: string } | { writer: string; time: number; index: number }
-/** With `isInJournal`, an earlier release has written the text of the memory into its entry. */
+/** With `isInJournal`, the text of the memory stands in its entry, for the sake of an earlier release. */
 export type FoundSnapshot = { writer: string; time: number; index: number; isInJournal: boolean }
 
 export interface Journals {
   findSnapshot(sought: SoughtSnapshot, signal: AbortSignal): Promise<FoundSnapshot | undefined>
   /** Yields the texts of memories that this node has. */
   listRemarks(): AsyncIterable<KeptRemark>
+  /** Whether this node has the text of a memory. */
+  hasRemark(key: string): boolean
+  isForgotten(key: string): boolean
   keepRemarks(remarks: readonly KeptRemark[]): Promise<void>
   /** Resolves when memories that the cell has forgotten are erased here, and at their writers that can be reached. */
   erase(keys: readonly string[]): Promise<void>

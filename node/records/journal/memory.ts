@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import { readEntry, type Entry, type PhaseEntry } from './entries.ts'
 import { valuesOf } from './entry-row.ts'
@@ -153,19 +154,20 @@ function requireRunning(time: number, last: Entry, next: Entry | undefined, peer
 }
 
 /**
- * Returns the snapshot with this hash that was recorded from `begin` on.
+ * Returns the snapshot with this data that was recorded from `begin` on.
  *
  * @throws {CodedError} E_JOURNAL_EMPTY if the journal did not take it
  */
 export async function snapshotFrom(
   store: ReadableJournal,
   begin: number,
-  hash: string,
+  data: object,
   remark: Remark,
 ): Promise<MemoryDocument> {
   let before: Entry | undefined
   for await (const [index, entry] of entriesFrom(store, begin)) {
-    if (before?.kind === 'phase' && remarkOf(entry)?.hash === hash) return documentOf(index - 1, before, remark)
+    const isIt = entry.kind === 'event' && isDeepStrictEqual(entry.data, data)
+    if (before?.kind === 'phase' && isIt) return documentOf(index - 1, before, remark)
     before = entry
   }
   throw new CodedError(

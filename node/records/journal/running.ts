@@ -262,14 +262,14 @@ export class RunningJournal {
 
   /** Records the present state with a remark, whichever layers the configuration selects. */
   async snapshot(remark: Remark): Promise<MemoryDocument> {
-    const journal = this.#journal
-    const { size } = journal.store
     const salted = { ...remark, salt: randomBytes(SALT_BYTES) }
-    const data = { note: '', hash: hashOf(salted) }
+    const isInEntry = await this.remarks.hasEarlierKeeper()
+    const data = isInEntry ? { ...remark, id: salted.salt.toHex() } : { note: '', hash: hashOf(salted) }
+    const [journal, { size }] = [this.#journal, this.#journal.store]
     journal.say(phaseOf(this.#node))
     journal.say({ kind: 'event', type: SNAPSHOT, data })
-    const entry = journal.settled().then(() => snapshotFrom(journal.store, size, data.hash, remark))
-    return this.remarks.keep(salted, entry)
+    const entry = journal.settled().then(() => snapshotFrom(journal.store, size, data, remark))
+    return isInEntry ? entry : this.remarks.keep(salted, entry)
   }
 
   /** The times of a journal never go back, so a journal that has reached the future must give way to a new one. */

@@ -140,6 +140,8 @@ function ownHandlers(route: typeof routes, observer: Observer): Handler[] {
 function provide(node: NodeContext, running: RunningJournal): Omit<Journals, 'findSnapshot' | 'findSnapshots'> {
   return {
     listRemarks: () => running.remarks.store.all(),
+    hasRemark: (key) => running.remarks.store.get(key) !== undefined,
+    isForgotten: (key) => running.remarks.isForgotten(key),
     keepRemarks: (remarks) => running.remarks.store.put(remarks),
     async erase(keys) {
       await running.remarks.erase(keys)

@@ -15,7 +15,7 @@ const USUAL_LIMIT = 100
 
 const KEPT_IN = {
   journal:
-    'An earlier release wrote its text into the journal, where it cannot be erased. `kairos memory` leaves it out.',
+    'Its text is from before the upgrade of the cell, so it stands in the journal and cannot be erased. `kairos memory` leaves it out.',
   block: 'Its note was shared, so other members may have a copy.',
 }
 

@@ -3,14 +3,18 @@ import { execute, isMemoryPin, pinOf } from '../../../consensus/cell-state/index
 import { isCid, parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { asOwnWork } from '../../base/http/call-signals.ts'
+import { asOwnWork, callerOf } from '../../base/http/call-signals.ts'
+import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import { isAway, listOwnRoster } from '../../mesh/cell/index.ts'
-import { findWriter, journal, memoryForget, memoryKeyOf } from '../journal/index.ts'
+import { findWriter, forgotten, journal, memoryForget, memoryKeyOf } from '../journal/index.ts'
 import { isSigned } from './read.ts'
 import { ignoreUnpinned, readBlock } from './roots.ts'
 import type { forgetMemory } from './routes.ts'
 import { sealRemarks } from './sealed-remarks.ts'
+
+/** A node without the right must not use up the room of the whole cell. */
+const MAX_FORGOTTEN_BY_WRITER = 4096
 
 type Forgetting = DocumentOf<typeof forgetMemory>
 
@@ -28,9 +32,14 @@ export async function forget(
     node.use(journal),
     asOwnWork(call),
   ]
+  const caller = callerOf(call)
+  const self = caller.subject === undefined ? caller.peer?.peerId : undefined
+  if (self === undefined) demand(caller, 'memory.forget', ALL_RESOURCES)
   await cell.read()
   await cell.requireKnown(memoryForget.type)
   const { writer, time, index, sharedNote } = await locate(node, cid, signal)
+  if (writer !== self || [...forgotten.keys(cell.tree, `${writer}/`)].length >= MAX_FORGOTTEN_BY_WRITER)
+    demand(caller, 'memory.forget', ALL_RESOURCES)
   const entry = await journals.findSnapshot({ writer, time, index }, signal)
   const roster = [node.membership.self, ...listOwnRoster(node)]
   if (entry === undefined && !roster.some(({ peerId }) => peerId === writer)) throw unknown(cid)

@@ -3,13 +3,22 @@ import type { CID } from 'multiformats/cid'
 import { parseCheckpoint, wordOf } from '../../../consensus/tlog/index.ts'
 import { isCid, parseCid } from '../../../protocols/shared/content-path.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { verify } from '../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { parseIdentities, type Identity } from '../../files/folders/index.ts'
 import { namesOf } from '../../mesh/cell/index.ts'
-import { findWriter, keyOfOrigin, parseOrigin, refuseStretch, valuesOf, withClocks } from '../journal/index.ts'
+import {
+  findWriter,
+  journal,
+  keyOfOrigin,
+  memoryKeyOf,
+  parseOrigin,
+  refuseStretch,
+  valuesOf,
+  withClocks,
+} from '../journal/index.ts'
 import { openRoot, openStretch, phasesCodec, SNAPSHOT_DOMAIN, type Get, type SnapshotBlock } from './format.ts'
 import { createGet, isOpen, listCellKeys, listRoots, readBlock } from './roots.ts'
 import type { MemoryContent, readMemory } from './routes.ts'
@@ -26,10 +35,12 @@ export async function readContent(
 ): Promise<MemoryContent> {
   if (!isCid(cid)) throw new CodedError('E_CID_INVALID', `"${cid}" is not a CID`, { hint: 'copy all of it' })
   const [link, get] = [parseCid(cid), createGet(node, [], signal)]
-  const block = await readBlock(link, get)
+  const block = await readBlock(link, get).catch((error: unknown) => explainAbsence(node, link, error, signal))
   if (block.kind === 'snapshot') {
     const [snapshot, signers] = [readSnapshot(block, cid), await nameSigners(node, [block], signal)]
-    const content = { cid, signers, ...snapshot, name: signers[findWriter(block)] ?? findWriter(block) }
+    const writer = findWriter(block)
+    const isForgotten = node.use(journal).isForgotten(memoryKeyOf(writer, block.phase.t, block.index))
+    const content = { cid, signers, ...snapshot, name: signers[writer] ?? writer, ...(isForgotten && { isForgotten }) }
     // The height in a snapshot of another mesh names none of this node's epochs.
     return parseOrigin(block.origin)?.meshId === node.membership.meshId ? withClocks(node, content) : content
   }
@@ -66,6 +77,17 @@ export async function readContent(
     ...(block.kind === 'stretch' && { origin, name, ...state }),
     stretches,
   }
+}
+
+/** The block of a forgotten memory is soon collected, and then only the journals know its CID. */
+async function explainAbsence(node: NodeContext, cid: CID, error: unknown, signal: AbortSignal): Promise<never> {
+  if (codeOf(error) !== 'E_CONTENT_NOT_FOUND') throw error
+  const journals = node.use(journal)
+  const found = await journals.findSnapshot({ cid: `${cid.toV1()}` }, signal).catch(() => undefined)
+  if (found === undefined || !journals.isForgotten(memoryKeyOf(found.writer, found.time, found.index))) throw error
+  throw new CodedError('E_CONTENT_NOT_FOUND', `${cid} was a memory of ${iso(found.time)}, which is forgotten`, {
+    hint: `\`kairos memory ${iso(found.time)}\` still shows the values of that time`,
+  })
 }
 
 /** Anybody can sign a block with a new key and any name, so the names that count come from the mesh or this cell's roots. */

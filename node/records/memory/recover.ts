@@ -14,7 +14,15 @@ import { claimsOn } from '../../files/pins/index.ts'
 import { sharedContent } from '../../files/shared-content/index.ts'
 import { callNode } from '../../mesh/calls/index.ts'
 import { fullNodesOf, knownCells } from '../../mesh/membership/index.ts'
-import { findWriter, journal, forgotten, memoryForget, memoryKeyOf, type SealedRemark } from '../journal/index.ts'
+import {
+  findWriter,
+  journal,
+  forgotten,
+  listNamedRemarks,
+  memoryForget,
+  memoryKeyOf,
+  type SealedRemark,
+} from '../journal/index.ts'
 import { blockCodec, locate, openRoot, proveLocator, type Get, type Listed, type SnapshotBlock } from './format.ts'
 import { findMemory, MAX_KEYS, MAX_OFFERS } from './peer-routes.ts'
 import { findFloor, listDistinct } from './plan.ts'
@@ -122,7 +130,7 @@ export async function recover(
   const had = new Set(listDistinct(own.filter(isOpen)).map(({ stretch }) => `${stretch}`))
   const [found, lost] = [new Map<string, Listed>(), new Map<string, string>()]
   const [misses, offered, locked] = [new Map<string, number>(), [] as SnapshotBlock[], [] as Listed[]]
-  const remarks: SealedRemark[] = []
+  const [remarks, named] = [[] as SealedRemark[], new Set<string>()]
   for (const [cid, holders] of offers)
     await withBlocks(node, async (_, lease) => {
       const fetch = createGet(node, holders, signal)
@@ -141,7 +149,9 @@ export async function recover(
       for (const listed of block.stretches) {
         signal.throwIfAborted()
         const id = `${listed.stretch}`
-        if (found.has(id) || !(await openListed(listed, keys, get).load().catch(note(id)))) continue
+        const store = !found.has(id) && (await openListed(listed, keys, get).load().catch(note(id)))
+        if (!store) continue
+        for (const [one] of await listNamedRemarks({ ...listed, store }, [0, store.size], signal)) named.add(one)
         found.set(id, listed)
         lost.delete(id)
         if (!had.has(id)) stretches.push(listed)
@@ -154,18 +164,29 @@ export async function recover(
   const remembered = offered.filter((one) => !gone.has(memoryKeyOf(findWriter(one), one.phase.t, one.index)))
   const all = [...found.values()]
   const { snapshots, refusals } = await pinSnapshots(node, reason === null ? remembered : [], all, signal)
-  const problems = [...describeLacking(locked, [found, had, lost]), ...lost.values(), ...refusals].slice(0, 100)
-  const floor = await predictFloor(node, reason === null, signal)
-  const kept = all.filter(({ times }) => times[1] >= floor)
-  if (kept.length < all.length)
-    problems.push(
-      reason === null
-        ? `this cell will give up the oldest ${all.length - kept.length} again, unless \`kairos memory keep\` raises --for or --space`
-        : 'this node has not kept what is older than its journal.keep_s',
-    )
-  const stored = reason === null ? all : kept
+  const lacking = [...describeLacking(locked, [found, had, lost]), ...describeTextless(node, named)]
+  const problems = [...lacking, ...lost.values(), ...refusals].slice(0, 100)
+  const { stored, dropped } = await divideByAge(node, all, reason === null, signal)
+  problems.push(...dropped)
   const nodes = [...new Set(stored.map(({ name }) => name))]
   return { stretches: stored.length, snapshots, nodes, problems, silent, reason }
+}
+
+async function divideByAge(node: NodeContext, all: Listed[], isPinned: boolean, signal: AbortSignal) {
+  const floor = await predictFloor(node, isPinned, signal)
+  const kept = all.filter(({ times }) => times[1] >= floor)
+  const problem = isPinned
+    ? `this cell will give up the oldest ${all.length - kept.length} again, unless \`kairos memory keep\` raises --for or --space`
+    : 'this node has not kept what is older than its journal.keep_s'
+  return { stored: isPinned ? all : kept, dropped: kept.length < all.length ? [problem] : [] }
+}
+
+/** @param named - the keys of the texts that the recovered journals name */
+function describeTextless(node: NodeContext, named: Set<string>): string[] {
+  const { hasRemark, isForgotten } = node.use(journal)
+  const { length } = [...named].filter((key) => !hasRemark(key) && !isForgotten(key))
+  const what = `no host has offered the note and the record of ${length} of the memories`
+  return length === 0 ? [] : [`${what}; a host of 0.9.0 offers none, so repeat the command when it is upgraded`]
 }
 
 /** @param locked - the stretches in roots that the key does not open, which other roots may list too */

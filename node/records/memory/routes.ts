@@ -33,6 +33,7 @@ const memoryContent = state
     name: z.string().describe('For a snapshot, the signer’s name as this node knows it, or its peer id'),
     index: count,
     note: z.string(),
+    isForgotten: z.literal(true).describe('The cell has erased the note and the record of this snapshot'),
   })
   .partial()
   .extend({
@@ -183,7 +184,10 @@ export const forgetMemory = defineRoute({
   path: '/api/v1/memory/forget',
   policy: 'admin',
   action: 'memory.forget',
-  peers: { from: 'cell', isRepeatable: true },
+  // A light node with the default rights may forget its own memories, so the handler demands the action.
+  orActions: ['pin.own'],
+  resources: () => [],
+  peers: { from: 'cell', need: ['memory.forget', 'pin.own'], isRepeatable: true },
   subject: ['cid'],
   summary: 'Erases the note and the record of a memory from every node of the cell, and unpins its snapshot.',
   params: z.strictObject({

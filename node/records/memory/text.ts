@@ -85,6 +85,7 @@ export function formatContent(content: MemoryContent, isLong: boolean): string {
   const hasStranger = content.kind === 'snapshot' && Object.values(content.signers).includes(null)
   const head = formatLines([
     ...listState(content, isLong),
+    ['forgotten', content.isForgotten && 'yes, the cell has erased its note and its record'],
     ['signer', signers.join(', ')],
     ['verified', VERIFIED[hasStranger ? 'stranger' : content.verified]],
     ['kind', content.kind],

@@ -254,6 +254,17 @@ describe('the library of a node', () => {
     expect(await alpha.invite(invite).catch((error: Error) => error.message)).to.include('call joinMesh(node')
   })
 
+  it('refuses a record that would come back as another', async () => {
+    const circle: Record<string, unknown> = {}
+    circle.self = circle
+    for (const value of [NaN, Infinity, new Map(), new Set(), new Date(), 1n, Uint8Array.of(1), [undefined], circle])
+      expect(await north.remember({ record: { of: { value } } }).catch(String)).to.match(
+        /record\.of\.value.* cannot hold/,
+      )
+    const { record } = await north.remember({ record: { list: [null, { a: 1.5 }], absent: undefined } })
+    expect(record).to.deep.equal({ list: [null, { a: 1.5 }] })
+  })
+
   it('says in its log what it waits for, if only people can make it ready', async () => {
     const owner = keep(await foundMesh(optionsOf('owner')))
     const second = keep(await joinMesh(owner, { ...optionsOf('voter'), invite: { operator: 'voter' } }))

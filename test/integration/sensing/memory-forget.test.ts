@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { glob, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { beginTrial, endTrial } from '../../../node/base/host/trial.ts'
+import { ROOT } from '../../helpers/kairos.ts'
 import { eventually } from '../../helpers/processes.ts'
 import { useMemories } from '../../helpers/sensing/memories.ts'
 
@@ -73,6 +75,59 @@ describe('finding and forgetting memories', () => {
     await did('phone', `journal prove ${taken.index} -o ./proof`)
     await did('one', 'journal verify ./proof')
     await did('two', `memory rm ${taken.cid} --yes`)
+  })
+
+  it('lets a default light node forget only its own, and says of a CID that it is forgotten', async () => {
+    await mesh().found('one')
+    await mesh().join('phone', 'one', '--role', 'light')
+    const [own, other] = [await snapshot('phone', 'mine'), await snapshot('one', 'theirs')]
+    await says('one', 'memory ls --all', new RegExp(own.cid))
+    const token = (await did('one', 'token create t --allow pin.own -q')).trim()
+    for (const line of [`memory rm ${other.cid} --yes`, `memory rm ${own.cid} --yes --token ${token}`])
+      assert.match((await ran('phone', line)).stderr, /memory\.forget/)
+    await did('phone', `memory rm ${own.cid} --yes`)
+    assert.deepEqual(await notes('one', '--all'), ['theirs'])
+    assert.doesNotMatch(await did('one', `memory ${other.cid}`), /forgotten/)
+    await did('one', `memory rm ${other.cid} --yes`)
+    assert.match(await did('one', `memory ${other.cid}`), /^forgotten: +yes/m)
+    const glyph = (await did('phone', `glyph add ${join(ROOT, 'bootstrap/glyphs/box.md')} -q`)).trim()
+    assert.doesNotMatch(await did('one', 'pin ls --json'), new RegExp(glyph))
+    assert.match(await did('one', 'pin ls --features --json'), new RegExp(glyph))
+  })
+
+  it('keeps a text in its entry while a release that copies only entries may run in the cell', async () => {
+    await mesh().found('one')
+    await mesh().join('phone', 'one', '--role', 'light')
+    beginTrial({ commands: 11 })
+    try {
+      for (const node of ['one', 'phone']) assert.equal((await snapshot(node, 'rolling')).note, 'rolling')
+    } finally {
+      await endTrial()
+    }
+    await snapshot('one', 'beside')
+    for (const node of ['one', 'phone']) assert.match(await did(node, 'journal ls --json'), /rolling/)
+    assert.doesNotMatch(await did('one', 'journal ls --json'), /beside/)
+    assert.deepEqual(await notes('one', '--peer one'), ['rolling', 'beside'])
+  })
+
+  it('counts the texts that no host has offered to a recovery', async () => {
+    await did('beta', 'init --name beta --cell beta --profile test')
+    await mesh().run('beta')
+    await mesh().join('alpha', 'beta', '--cell', 'alpha', '--rights', 'issue', 'found')
+    await mesh().admit('alpha', 'beta')
+    await did('beta', 'host allow alpha --space 100MiB')
+    await mesh().join('site', 'beta', '--role', 'light', '--allow', 'all')
+    await snapshot('alpha', 'moment')
+    // A cell on trial seals no texts, so its host offers as little as one of 0.9.0.
+    beginTrial({ commands: 11 })
+    try {
+      await did('alpha', 'memory keep --with beta --key-file ./key')
+      await says('alpha', 'memory ls --json', /"heldAt": ?\[\s*"beta"/)
+      const { stdout } = await ran('site', 'memory recover --key-file ./key')
+      assert.match(stdout, /no host has offered the note and the record of 1 of the memories/)
+    } finally {
+      await endTrial()
+    }
   })
 
   it('backs texts up and seals them, and a forgotten one leaves the sealed blocks', async () => {

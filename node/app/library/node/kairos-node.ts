@@ -36,6 +36,7 @@ import { checkEventTypes, type EventType, type KairosEvent } from './events.ts'
 import { withProgress } from './progress.ts'
 import { checkCopies, usageOf } from './stored.ts'
 import { toUnixMs } from './times.ts'
+import { requireJson } from './record.ts'
 import type * as types from './types.ts'
 import { atOf, keepOf, versionMeant } from './versions.ts'
 
@@ -383,6 +384,7 @@ export class KairosNode implements AsyncDisposable {
   async remember<Own extends object = AnyRecord>({ signal, ...params }: types.RememberOptions<Own> = {}): Promise<
     types.Memory<Own>
   > {
+    requireJson(params.record ?? null, 'record')
     return (await this.#client({ signal }).ask(takeSnapshot, params as object)) as types.Memory<Own>
   }
 

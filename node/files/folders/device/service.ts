@@ -8,7 +8,7 @@ import { servePeer } from '../../../base/http/peer-route.ts'
 import { preview } from '../../../base/http/preview.ts'
 import { demand, mayAccess } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
-import { noteCells } from '../home/device-cells.ts'
+import { noteCells, pruneCells } from '../home/device-cells.ts'
 import { folderHome } from '../home/feature.ts'
 import { lendLastSeen } from '../peer-routes.ts'
 import { accessStatus, checkAccess } from './access-health.ts'
@@ -216,7 +216,7 @@ function sharing(folders: Folders): Handler[] {
       const opened = await vault.open(signal)
       requireOwner(node, opened.version.access)
       const isSelf = peerId === node.membership.self.peerId
-      if (!isSelf && !dryRun) await meet(node, peerId, signal).then(() => noteCells(node, [peerId]))
+      if (!isSelf && !dryRun) await meet(node, peerId, signal).then(() => noteCells(node, 'device', [peerId]))
       // The dry run for a ticket names this node in place of the guest, which does not exist yet.
       const invites = isSelf
         ? dryRun && role !== 'owner'
@@ -258,8 +258,10 @@ function sharing(folders: Folders): Handler[] {
 
 /** Another owner may have listed a device, which this one meets later or only once. */
 async function follow(folders: Folders, signal: AbortSignal): Promise<void> {
-  const listed = [...folders.joined].flatMap(({ vault }) => vault.opened?.version.access.members ?? [])
-  await noteCells(folders.device.node, [...new Set(listed.map(({ peerId }) => peerId))])
+  const lists = Array.from(folders.joined, ({ vault }) => vault.opened?.version.access.members)
+  const listed = [...new Set(lists.flatMap((members) => members?.map(({ peerId }) => peerId) ?? []))]
+  await noteCells(folders.device.node, 'device', listed)
+  if (!lists.includes(undefined)) await pruneCells(folders.device.node, 'device', listed)
   await folders.followMoves(signal)
 }
 

@@ -69,7 +69,7 @@ export class HomeServer {
     if (request.op !== 'devices') await this.#cell.read()
     if (request.op === 'list') return this.#list(peerId, limit, signal)
     const folder = this.#authorize(request, peerId)
-    if (folder !== undefined) await noteCells(this.#node, [peerId])
+    if (folder !== undefined) await noteCells(this.#node, 'home', [peerId])
     if (request.op === 'watch') return this.#watch(request, signal)
     if (request.op === 'head') return folder === undefined ? null : await this.#head(request.id, folder, peerId)
     if (request.op === 'commit' && (folder !== undefined || request.base === null)) {

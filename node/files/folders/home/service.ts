@@ -7,7 +7,7 @@ import { servePeer } from '../../../base/http/peer-route.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { askKept, createClient } from './client.ts'
 import { folderRoles, folders } from './commands.ts'
-import { noteCells } from './device-cells.ts'
+import { noteCells, pruneCells } from './device-cells.ts'
 import { DeviceReports } from './device-reports.ts'
 import { foldersOpenTo } from './guests.ts'
 import { HostedVersions } from './hosted.ts'
@@ -44,8 +44,8 @@ const ownParts = (node: NodeContext, versions: HostedVersions): Pick<FolderHome,
 
 /** A failure does no harm, because the next request of a device stores its cell too. */
 function noteListedCells(node: NodeContext, { tree }: CellState): void {
-  const devices = folderRoles.entries(tree).flatMap(([, roles]) => Object.values(roles).flat())
-  noteCells(node, [...devices]).catch(() => undefined)
+  const devices = Array.from(folderRoles.entries(tree), ([, roles]) => Object.values(roles)).flat(2)
+  Promise.all([noteCells(node, 'home', devices), pruneCells(node, 'home', devices)]).catch(() => undefined)
 }
 
 function onFullNode(node: NodeContext, cell: CellState): RunningFeature<FolderHome> {

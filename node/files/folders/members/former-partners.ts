@@ -38,7 +38,7 @@ async function takeOff(node: NodeContext, { id, name }: FolderRow, cell: string,
   await takeOffKnown(known)
   if (unknown.length === 0) return
   await Promise.all(unknown.map((peerId) => meet(node, peerId, signal)))
-  await noteCells(node, unknown)
+  await noteCells(node, 'device', unknown)
   await takeOffKnown(unknown)
   const { members, others = [] } = (await api.call(listMembers, { stale: true }, options)).document
   const doubtful = unknown.find(

@@ -1,9 +1,10 @@
 import { TILE_WIDTH } from '../../../../consensus/tlog/index.ts'
 import { readEntry, type PhaseEntry } from '../entries.ts'
 import { remarkOf, SNAPSHOT, SNAPSHOT_BLOCK, type Remark } from '../memory.ts'
+import { memoryKeyOf } from '../remarks/format.ts'
 import type { ReadableJournal } from '../remote.ts'
 import { LAST_DATE_MS } from '../store.ts'
-import type { Times } from './parts.ts'
+import { findWriter, type Times } from './parts.ts'
 
 /** The entry that names a snapshot's block waits for the pin, so it can come this much later. */
 const BLOCK_LATER_MS = 120_000
@@ -29,7 +30,7 @@ function phaseIn(bytes: Uint8Array | undefined): PhaseEntry | undefined {
 }
 
 /** Yields a piece for each entry about a snapshot. Searching the bytes of an entry is much faster than decoding it. */
-export async function* findRemarks(
+async function* findRemarks(
   store: ReadableJournal,
   [begin, end]: readonly [number, number],
   signal: AbortSignal,
@@ -51,6 +52,19 @@ export async function* findRemarks(
     // A copy may lack entries that its journal had dropped.
     first = entries.length > 0 ? first + entries.length : (Math.floor(first / TILE_WIDTH) + 1) * TILE_WIDTH
   }
+}
+
+/** Lists the key and the hash of each text that some entries of a journal name. */
+export async function listNamedRemarks(
+  { origin, store }: { origin: string; store: ReadableJournal },
+  range: readonly [number, number],
+  signal: AbortSignal,
+): Promise<[key: string, hash: string][]> {
+  const named: [string, string][] = []
+  for await (const { index, phase, remark } of findRemarks(store, range, signal))
+    if (remark?.hash !== undefined && phase !== undefined)
+      named.push([memoryKeyOf(findWriter({ origin }), phase.t, index), remark.hash])
+  return named
 }
 
 /**

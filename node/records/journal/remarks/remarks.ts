@@ -5,7 +5,7 @@
  * - A full node learns from the agreed state what is forgotten. It tells its witnesses, and the writers of other roles.
  */
 import type { PeerId } from '@libp2p/interface'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, isCase, messageOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -13,14 +13,14 @@ import { servePeer } from '../../../base/http/peer-route.ts'
 import type { Handler } from '../../../base/http/serve.ts'
 import type { Database } from '../../../base/storage/database.ts'
 import { callNode } from '../../../mesh/calls/index.ts'
+import { showsEarlier } from '../../../mesh/cell/index.ts'
 import { isOfCell } from '../../../mesh/membership/index.ts'
 import { readsEntries, refuseStranger } from '../head-answer.ts'
 import type { Remark } from '../memory.ts'
-import { findWriter } from '../past/parts.ts'
-import { findRemarks } from '../past/snapshots.ts'
+import { listNamedRemarks } from '../past/snapshots.ts'
 import { forgetRemarks, MAX_REMARKS, readRemarks } from '../peer-routes.ts'
 import type { ReadableJournal } from '../remote.ts'
-import { forgotten } from './commands.ts'
+import { forgotten, memoryForget } from './commands.ts'
 import { hashOf, memoryKeyOf, writerIn, type KeptRemark, type SaltedRemark } from './format.ts'
 import { RemarkStore } from './store.ts'
 
@@ -120,6 +120,17 @@ export class Remarks {
     if (forgotten.use(tree).keys === forgotten.use(cellState.tree).keys) this.#told.add(writer)
   }
 
+  /** A full node of 0.9.0 copies a text only within its entry, so a text beside the journal could be lost with this node. */
+  async hasEarlierKeeper(): Promise<boolean> {
+    const { cellState, network } = this.#node
+    const heads = [undefined, ...this.#listConnected('full').map((peer) => network.status(peer)?.heads)]
+    if (cellState === undefined) return heads.some((one) => showsEarlier(one, memoryForget.since))
+    return cellState.requireKnown(memoryForget.type).then(
+      () => false,
+      (error: unknown) => isCase(error, 'earlier-release'),
+    )
+  }
+
   /** Stores the text of a new memory of this node. A peer that has copied the entry meanwhile waits for the text. */
   async keep<T extends { index: number; time: string }>(remark: SaltedRemark, entry: Promise<T>): Promise<T> {
     const writing = entry.then(async (written) => {
@@ -146,10 +157,7 @@ export class Remarks {
   async notice({ origin, store }: Journal, isPart = false): Promise<void> {
     const noted = isPart ? 0 : (this.#searched.get(origin)?.noted ?? (await this.store.searchedTo(origin)))
     const [from, { size }] = [isPart ? 0 : (this.#searched.get(origin)?.size ?? noted), store]
-    const wanted: [string, string][] = []
-    for await (const { index, phase, remark } of findRemarks(store, [Math.min(from, size), size], this.#stopped))
-      if (remark?.hash !== undefined && phase !== undefined)
-        wanted.push([memoryKeyOf(findWriter({ origin }), phase.t, index), remark.hash])
+    const wanted = await listNamedRemarks({ origin, store }, [Math.min(from, size), size], this.#stopped)
     await this.store.want(wanted)
     if (wanted.length > 0) this.#askedAt.clear()
     if (isPart) return
@@ -197,15 +205,15 @@ export class Remarks {
 
   async answer(keys: readonly string[]): Promise<(SaltedRemark | 'forgotten' | null)[]> {
     await Promise.allSettled(this.#writing)
-    return keys.map((key) => (this.#isForgotten(key) ? 'forgotten' : (this.store.get(key) ?? null)))
+    return keys.map((key) => (this.isForgotten(key) ? 'forgotten' : (this.store.get(key) ?? null)))
   }
 
   #own(key: string, hash: string | undefined): Found {
-    if (this.#isForgotten(key)) return 'forgotten'
+    if (this.isForgotten(key)) return 'forgotten'
     return hash === undefined ? undefined : checked(this.store.get(key), hash)
   }
 
-  #isForgotten(key: string): boolean {
+  isForgotten(key: string): boolean {
     const { cellState } = this.#node
     return (cellState !== undefined && forgotten.get(cellState.tree, key) === true) || this.store.isForgotten(key)
   }

@@ -51,7 +51,7 @@ describe('a reader of another cell', () => {
       chain: { state: { mesh, height: 1, time: 0, policy, revoked: [], out: [], operators: [operator] } },
       network: { libp2p: own, status: () => undefined, connect: () => Promise.reject(new Error('it is off')) },
       membership: {
-        self: { peerId: `${own.peerId}` },
+        self: { peerId: `${own.peerId}`, cell: 'alpha' },
         member: () => ({ cell: 'alpha', role: 'full' }),
         limitOf: () => undefined,
         isRevoked: () => false,

@@ -2,7 +2,12 @@ import { expect } from 'chai'
 import { z } from 'zod'
 import { CORE_COMMANDS, createCommandTable, defineCommand, requestOf } from '../../../../consensus/cell-state/index.ts'
 import { Commands } from '../../../../node/mesh/cell/commands.ts'
-import { announcedHeads, CommandVersions, MIN_COMMAND_VERSION } from '../../../../node/mesh/cell/command-versions.ts'
+import {
+  announcedHeads,
+  CommandVersions,
+  MIN_COMMAND_VERSION,
+  showsEarlier,
+} from '../../../../node/mesh/cell/command-versions.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { bytes, peer, Replica } from '../../consensus/cell-state/cell.ts'
 
@@ -129,5 +134,14 @@ describe('cell: commands of a later version', () => {
     Object.assign(heard[OTHER], older.heads())
     await newcomer.require(NEXT, 'greet')
     expect(await newcomer.require(NEXT + 1, 'later').catch(codeOf)).to.equal('E_MEMBER_OUTDATED')
+  })
+})
+
+describe('the heads of a full node', () => {
+  it('show a light node that this member or another runs an earlier release', () => {
+    expect(showsEarlier({ commands: '11' }, 12)).to.equal(true)
+    expect(showsEarlier({ commands: '12', 'member-commands': '2:12,3:11' }, 12)).to.equal(true)
+    expect(showsEarlier({ commands: '12', 'member-commands': '2:12' }, 12)).to.equal(false)
+    expect(showsEarlier(undefined, 12)).to.equal(false)
   })
 })
