@@ -18,7 +18,7 @@ describe('a snapshot that a new key has signed', () => {
     const body = { v: 1, kind: 'snapshot', origin: originOf(MESH, peerId), name: 'one', index: 0, note: '', phase }
     const bytes = blockCodec.encode({ ...body, signature: await sign(key, SNAPSHOT_DOMAIN, encode(body)) })
     const membership = { self: { peerId: 'own', name: 'one' }, member: () => undefined }
-    const node = { membership, content: { fetch: () => async () => bytes } }
+    const node = { membership, content: { fetch: () => async () => bytes }, use: () => ({ isForgotten: () => false }) }
     const read = await readContent(node, { cid: `${CID.decode(cidOf(bytes))}` }, new AbortController().signal)
     assert.equal(read.name, peerId)
     assert.match(formatContent(read), /verified: +only the signature/)
