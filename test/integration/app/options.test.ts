@@ -202,13 +202,16 @@ describe('the options of all verbs and routes', () => {
       await did(`folder add ${stage.path('notes')}`)
       const read = async (line: string, key: string) => JSON.parse((await run(`${line} --json`)).stdout)[key]
       const readPlan = () => did('cell recover --dry-run --json')
+      const countMembers = async () => (await read('member ls', 'members')).length
       // Each case has its arguments, a look at what the verb would change, and the node on which it runs.
       const cases = {
         'signal import': [`home ${table} --tag room=hall`, listRooms],
         'folder share': ['notes two --yes', async () => (await read('folder status notes', 'members')).length],
         'stable check': ['--without two --allow-pause', () => read('stable release two', 'hadLease')],
         'member replace': ['two --yes', () => run('member replace two --cancel')],
-        recover: ['--stolen two --yes', async () => (await read('member ls', 'members')).length],
+        'member rm': ['two', countMembers],
+        'peer rm': ['two', countMembers],
+        recover: ['--stolen two --yes', countMembers],
         join: [await did('invite -q'), () => existsSync(stage.path('new')), 'new'],
         up: [`${await did('invite -q')} --no-service`, () => existsSync(stage.path('new')), 'new'],
         'cell recover': ['--yes', () => stage.stopAllBut([]).then(readPlan)],
