@@ -293,6 +293,9 @@ describe('the page, on a mesh of two nodes', function () {
     await stage.did('one', ['stop'])
     await sees(/^The node does not answer/)
     await serve(stage, 'one', { KAIROS_API_PORT: new URL(looking.page.url()).port })
-    await looking.page.getByText(/^The node does not answer/).waitFor({ state: 'hidden' })
+    await looking.page
+      .getByText(/^The node does not answer/)
+      .first()
+      .waitFor({ state: 'hidden' })
   })
 })
