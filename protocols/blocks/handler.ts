@@ -4,6 +4,7 @@ import { anySignal } from '../shared/any-signal.ts'
 import { closing } from '../shared/closing.ts'
 import { CodedError, codeOf, messageOf } from '../shared/errors.ts'
 import { readFrames } from '../shared/frames.ts'
+import { Semaphore } from '../shared/semaphore.ts'
 import { createPace, type Pace } from '../shared/token-bucket.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
 import { WorkCount } from '../shared/work-count.ts'
@@ -20,8 +21,8 @@ const FAULT = /^E_(FRAME_.*|BLOCKS_(PROTOCOL|LIMIT|WRONG))$/
 
 export interface BlocksHandlerInit {
   libp2p: Pick<Libp2p, 'handle' | 'unhandle'>
-  /** A further protocol, whose streams are served like the others once they are wrapped. */
-  lanes?: { protocol: string; wrap(stream: Stream, connection: Connection): Stream } | undefined
+  /** Further protocols, whose streams are served like the others once they are wrapped. */
+  lanes?: { protocols: string[]; wrap(stream: Stream, connection: Connection): Stream } | undefined
   source: BlockSource
   sink: PushSink
   /** Whether the peer may store blocks here: a full or light member of this node's cell. */
@@ -68,6 +69,7 @@ class Handler implements BlocksHandler {
   readonly #pace: Pace
   readonly #wants = new WorkCount(limits.MAX_WANT_STREAMS_PER_PEER, limits.MAX_WANT_STREAMS)
   readonly #pushes = new WorkCount(limits.MAX_PUSH_STREAMS_PER_PEER, limits.MAX_PUSH_STREAMS)
+  readonly #pushed = new Semaphore(limits.MAX_UNSTORED_PUSHED_BYTES)
   readonly #leases: Leases
   #stopped = new AbortController()
 
@@ -81,7 +83,7 @@ class Handler implements BlocksHandler {
     this.#stopped = new AbortController()
     const { libp2p, lanes } = this.#init
     const onStream = (stream: Stream, connection: Connection): Promise<void> =>
-      this.#onStream(stream.protocol === lanes?.protocol ? lanes.wrap(stream, connection) : stream, connection)
+      this.#onStream(lanes?.protocols.includes(stream.protocol) ? lanes.wrap(stream, connection) : stream, connection)
     await libp2p.handle(this.#protocols, onStream, {
       maxInboundStreams: limits.MAX_STREAMS,
       maxOutboundStreams: limits.MAX_STREAMS,
@@ -104,7 +106,7 @@ class Handler implements BlocksHandler {
   }
 
   get #protocols(): string[] {
-    return [limits.BLOCKS_PROTOCOL, ...(this.#init.lanes ? [this.#init.lanes.protocol] : [])]
+    return [limits.BLOCKS_PROTOCOL, ...(this.#init.lanes?.protocols ?? [])]
   }
 
   async #onStream(stream: Stream, { remotePeer }: Connection): Promise<void> {
@@ -146,7 +148,7 @@ class Handler implements BlocksHandler {
     if (!this.#init.mayPush(peer))
       throw new CodedError('E_BLOCKS_STRANGER', 'only members of the cell store blocks here')
     const admitted = await this.#pushes.run(served.peer, () =>
-      this.#leases.run(served.peer, (lease) => servePush(served, { sink: this.#init.sink, lease })),
+      this.#leases.run(served.peer, (lease) => servePush(served, { sink: this.#init.sink, lease, room: this.#pushed })),
     )
     if (admitted === undefined) throw busy()
   }

@@ -6,8 +6,8 @@ import { readFrames } from '../shared/frames.ts'
 import { keyOf } from '../shared/key-of.ts'
 import { openError, type BlocksClientInit } from './client.ts'
 import { answerCodec, requestCodec } from './codec.ts'
-import { MAX_FRAME_BYTES, OPEN_TIMEOUT_MS, PUSH_WINDOW_BLOCKS, PUSH_WINDOW_BYTES, STALL_MS } from './constants.ts'
-import { writeFrame } from './frame-stream.ts'
+import { MAX_FRAME_BYTES, OPEN_TIMEOUT_MS, PUSH_WINDOW_BLOCKS, STALL_MS } from './constants.ts'
+import { pushWindowOf, writeFrame } from './frame-stream.ts'
 
 /** Blocks on their way to one member. */
 export interface Push {
@@ -109,7 +109,7 @@ class PushStream implements Push {
   }
 
   #fits(bytes: number): boolean {
-    return this.#bytes + bytes <= PUSH_WINDOW_BYTES && this.#unacknowledged < PUSH_WINDOW_BLOCKS
+    return this.#bytes + bytes <= pushWindowOf(this.#stream) && this.#unacknowledged < PUSH_WINDOW_BLOCKS
   }
 
   async #opened(): Promise<void> {

@@ -1,9 +1,10 @@
 import { CID } from 'multiformats/cid'
 import { CodedError } from '../shared/errors.ts'
+import { Semaphore } from '../shared/semaphore.ts'
 import { unlessAborted } from '../shared/unless-aborted.ts'
 import { answerCodec, type Block, type Request } from './codec.ts'
-import { MAX_PUSHED_BLOCKS, PUSH_IDLE_MS, PUSH_WINDOW_BLOCKS, PUSH_WINDOW_BYTES } from './constants.ts'
-import { writeFrame } from './frame-stream.ts'
+import { MAX_PUSHED_BLOCKS, PUSH_IDLE_MS, PUSH_WINDOW_BLOCKS } from './constants.ts'
+import { pushWindowOf, writeFrame } from './frame-stream.ts'
 import { parseCid, type Served } from './serve-wants.ts'
 
 /** Protects blocks from garbage collection until `release`. */
@@ -20,6 +21,14 @@ export interface PushSink {
   put(cid: CID, bytes: Uint8Array): Promise<void>
 }
 
+interface PushService {
+  sink: PushSink
+  lease: Lease
+  /** The bytes that wait for the sink, of all pushes together. */
+  room?: Semaphore
+  idleMs?: number
+}
+
 /**
  * Stores what a member pushes, acknowledges what is durable.
  *
@@ -29,14 +38,21 @@ export interface PushSink {
  */
 export async function servePush(
   served: Served,
-  { sink, lease, idleMs = PUSH_IDLE_MS }: { sink: PushSink; lease: Lease; idleMs?: number },
+  { sink, lease, room = new Semaphore(Infinity), idleMs = PUSH_IDLE_MS }: PushService,
 ): Promise<CID | undefined> {
   const push = new Push(served, sink, lease)
   const next = (): Promise<Request | undefined> => push.unlessFailed(within(idleMs, served.next()))
   for (let request = await next(); request !== undefined; request = await next()) {
     if (request.type !== 'push')
       throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer requested blocks on a stream for a push')
-    push.accept(request.blocks)
+    const bytes = request.blocks.reduce((sum, block) => sum + block.bytes.byteLength, 0)
+    await room.take(served.signal, bytes)
+    const stored: Promise<void>[] = []
+    try {
+      for (const block of request.blocks) stored.push(push.accept(block))
+    } finally {
+      void Promise.all(stored).then(() => room.give(bytes))
+    }
   }
   await push.settled()
   return push.last
@@ -77,16 +93,15 @@ class Push {
     return unlessAborted(work, this.#failed.signal)
   }
 
-  accept(blocks: readonly Block[]): void {
-    for (const block of blocks) {
-      // The CID is a view of the frame, which the sink may free.
-      const cid = parseCid(Uint8Array.from(block.cid))
-      this.#count(block)
-      this.last = cid
-      const writing = this.#store(cid, block)
-      this.#writing.add(writing)
-      void writing.finally(() => this.#writing.delete(writing))
-    }
+  /** @returns when the sink is done with the block, whatever the outcome */
+  accept(block: Block): Promise<void> {
+    // The CID is a view of the frame, which the sink may free.
+    const cid = parseCid(Uint8Array.from(block.cid))
+    this.#count(block)
+    this.last = cid
+    const writing = this.#store(cid, block)
+    this.#writing.add(writing)
+    return writing.finally(() => this.#writing.delete(writing))
   }
 
   async settled(): Promise<void> {
@@ -102,7 +117,7 @@ class Push {
     this.#blocks++
     if (++this.#total > MAX_PUSHED_BLOCKS)
       throw new CodedError('E_BLOCKS_BUSY', 'the push has reached its limit, so the rest will be fetched')
-    if (this.#bytes > PUSH_WINDOW_BYTES || this.#blocks > PUSH_WINDOW_BLOCKS) {
+    if (this.#bytes > pushWindowOf(this.#served.stream) || this.#blocks > PUSH_WINDOW_BLOCKS) {
       throw new CodedError('E_BLOCKS_LIMIT', 'the peer pushed more unacknowledged data than the window allows')
     }
   }

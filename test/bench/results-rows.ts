@@ -146,16 +146,17 @@ export const SECTIONS: Record<string, Section> = {
       pin: ['Kubo', 'syncing Kubo', 'iroh'],
       cat: ['Kubo'],
       get: ['Kubo'],
+      three: ['Kubo'],
     }).flatMap(([step, peers]) =>
       peers.map((peer): Row => [
-        `${step} a file of 256 MiB`,
+        step === 'three' ? 'add it with three copies' : `${step} a file of 256 MiB`,
         `Kairos: ${step} 256 MiB`,
         peer,
         `${peer}: ${step} 256 MiB`,
       ]),
     ),
     method:
-      'One node adds the file, and a second on loopback pins and reads it. All steps but the pin include the start of the command. Kairos has synced its blocks when they are counted, and so has the syncing Kubo.',
+      'One node adds the file, and a second on loopback pins and reads it. Each step is a command from its start, and `cat` writes into a pipe. For three copies, Kubo adds and two others pin at once. Kairos has synced its blocks when they are counted, and so has the syncing Kubo.',
     remarks: /^(Kubo|iroh|The figures)/,
   },
   tree: {

@@ -36,14 +36,21 @@ export async function refusalOf(response: IncomingMessage): Promise<CodedError> 
   return new CodedError('E_NOT_A_NODE', `the API answered ${statusCode} without a document`, { hint: CHECK_API })
 }
 
-/** @throws {CodedError} the error that the node ends an answer with; E_NODE_UNREACHABLE if the answer was cut */
-export async function* bytesOf(response: IncomingMessage): AsyncIterable<Uint8Array> {
+/**
+ * @param onUsed - gets each piece of the answer when the caller asks for what follows it
+ * @throws {CodedError} the error that the node ends an answer with; E_NODE_UNREACHABLE if the answer was cut
+ */
+export async function* bytesOf(
+  response: IncomingMessage,
+  onUsed?: (piece: Uint8Array) => void,
+): AsyncIterable<Uint8Array> {
   // Only a stream comes in frames.
   const frames = response.headers[FRAMES_HEADER] === undefined ? undefined : new FrameReader()
   try {
     for await (const piece of piecesOf(response)) {
       if (frames === undefined) yield piece
       else for (const data of frames.read(piece)) yield data
+      onUsed?.(piece)
     }
   } catch (cause) {
     throw cutShort(cause)

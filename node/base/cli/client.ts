@@ -13,6 +13,7 @@ import { pipeline } from 'node:stream/promises'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { refuseDeepNesting } from '../../../protocols/shared/nesting.ts'
 import { resolvePaths } from '../config/paths.ts'
+import { freeBuffer } from '../host/block-buffers.ts'
 import { countBuffers } from '../host/heap.ts'
 import { FRAMES_HEADER } from '../http/frames.ts'
 import { fillPath } from '../http/path-template.ts'
@@ -33,7 +34,8 @@ export interface Client {
   ask<R extends Route>(route: R | Endpoint, params?: GivenParams<R>): Promise<DocumentOf<R>>
   /** Rows of a stream, until it ends or `--timeout` is over. */
   rows<R extends Route>(route: R | Endpoint, params?: GivenParams<R>): AsyncIterable<RowOf<R>>
-  bytes<R extends Route>(route: R, params?: GivenParams<R>): AsyncIterable<Uint8Array>
+  /** @param options - with `isLent`, a chunk may be freed as soon as the next one is asked for, which halves its cost */
+  bytes<R extends Route>(route: R, params?: GivenParams<R>, options?: { isLent: boolean }): AsyncIterable<Uint8Array>
   /** Sends a body as it comes; the rows come while it is sent. */
   upload<R extends Route>(route: R, params: GivenParams<R>, body: Body): AsyncIterable<RowOf<R>>
 }
@@ -110,8 +112,8 @@ function clientOf(io: Io, known: Promise<Access> | undefined): Client {
       const rows = rowsOf<never>(await awaited(route, open(route, params)))
       yield* isLive(route, params) ? rows : watched(route, rows)
     },
-    async *bytes(route, params) {
-      const chunks = collected(bytesOf(await awaited(route, open(route, params, true))))
+    async *bytes(route, params, options) {
+      const chunks = bytesOf(await awaited(route, open(route, params, true)), options?.isLent ? free : count)
       // On a terminal, a notice would land in the middle of the data.
       yield* isLive(route, params) || io.stdout?.isTTY === true ? chunks : watched(route, chunks)
     },
@@ -150,11 +152,12 @@ function clientOf(io: Io, known: Promise<Access> | undefined): Client {
   }
 }
 
-async function* collected(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-  for await (const chunk of chunks) {
-    countBuffers(chunk.length)
-    yield chunk
-  }
+const count = ({ length }: Uint8Array): void => countBuffers(length)
+
+/** A piece that is too small to be freed keeps its length. */
+function free(piece: Uint8Array): void {
+  freeBuffer(piece)
+  count(piece)
 }
 
 function describeWait(route: Endpoint): string {

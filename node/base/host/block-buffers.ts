@@ -45,6 +45,12 @@ export function takeBuffer(length: number, alignment: 'start' | 'end' = 'start')
   return new Uint8Array(buffer, alignment === 'start' ? 0 : size - length, length)
 }
 
+/** Takes back a pooled buffer that has been in another thread. */
+export function adoptBuffer(buffer: ArrayBuffer, length: number): Uint8Array {
+  lent.set(buffer, length)
+  return new Uint8Array(buffer, 0, length)
+}
+
 export const isPooled = ({ buffer }: Uint8Array): boolean => lent.has(buffer)
 
 /** Whether the bytes are all that was taken from the pool with their buffer. */

@@ -9,7 +9,7 @@ import { pipelined } from './blocks/pipelined.ts'
 import { USUAL_LAYOUT } from './layout.ts'
 
 const MAX_BODY_BYTES = 16_384
-const READS_AHEAD = { tasks: 4, weight: Infinity, weightOf: () => 0 }
+const READS_AHEAD = { tasks: 8, weight: Infinity, weightOf: () => 0 }
 const decimal = z.string().regex(/^\d{1,20}$/)
 /** The device and the inode show that the node and the caller see the same file under this path. */
 const handedFile = z.strictObject({ path: z.string().refine(isAbsolute), device: decimal, inode: decimal })
@@ -83,13 +83,17 @@ function unseen(message: string): CodedError {
 }
 
 /** Each chunk has the size of a leaf, so that the chunker need not copy it. */
-function chunksOf(file: FileHandle, size: number): AsyncGenerator<Uint8Array> {
+async function* chunksOf(file: FileHandle, size: number): AsyncGenerator<Uint8Array> {
   const { leafBytes } = USUAL_LAYOUT
   function* offsets(): Generator<number> {
     for (let at = 0; at < size; at += leafBytes) yield at
   }
-  return pipelined(offsets(), READS_AHEAD, async (offset) => {
-    const chunk = takeBuffer(Math.min(leafBytes, size - offset))
+  await using thread = (await import('./leaf-thread.ts')).LeafThread.start(size)
+  yield* pipelined(offsets(), READS_AHEAD, async (offset) => {
+    const length = Math.min(leafBytes, size - offset)
+    const hashed = length === leafBytes ? await thread?.read(file.fd, length, offset) : undefined
+    if (hashed !== undefined) return hashed
+    const chunk = takeBuffer(length)
     let filled = 0
     for (let count = -1; count !== 0 && filled < chunk.length; filled += count)
       count = (await file.read(chunk, filled, chunk.length - filled, offset + filled)).bytesRead

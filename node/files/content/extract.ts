@@ -13,8 +13,8 @@ import { shareEventLoop } from './turns.ts'
 import { writeSparse } from './write-file.ts'
 
 export interface ExtractOptions {
-  /** A command may block for small files, which is several times faster. */
-  mayBlock?: boolean
+  /** As for `writeSparse`. */
+  mayBlock?: boolean | 'always'
   /** An entry without a stored mode may have been private, so only its owner gets access. */
   isPrivate?: boolean
   /** What to do about a target that exists. */

@@ -49,6 +49,7 @@ export const content = defineFeature({
     streams: {
       '/kairos/blocks/1.0.0': BLOCKS,
       '/kairos/lane/1.0.0': BLOCKS,
+      '/kairos/lane/1.1.0': BLOCKS,
       '/ipfs/bitswap/1.2.0': both(['content.read']),
     },
   },

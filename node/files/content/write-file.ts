@@ -14,16 +14,16 @@ export interface NewFile {
 /**
  * Writes a file that must not exist yet. Pages of zeros become holes, so that a disk image takes no more room than its data.
  *
- * @param mayBlock - a command may block for a small file, which is several times faster
+ * @param mayBlock - blocking is several times faster. A command may always block, and a node only for a small file.
  */
 export async function writeSparse(
   path: string | Buffer,
   file: NewFile,
   mode: number,
-  mayBlock: boolean,
+  mayBlock: boolean | 'always',
 ): Promise<void> {
   const fd = openSync(path, 'wx', mode)
-  const blocks = mayBlock && file.size <= SMALL_FILE_BYTES
+  const blocks = mayBlock === 'always' || (mayBlock && file.size <= SMALL_FILE_BYTES)
   try {
     let [offset, end] = [0, 0]
     for await (const chunk of file.content ?? []) {

@@ -12,7 +12,12 @@ export const register: Register = (program, io) => {
     .action(async (path: string, { at, ...range }: { offset?: number; length?: number; at?: string }) => {
       const client = createClient(io)
       const wanted = { path: await contentToRead(client, io, path, at), ...range }
-      for await (const chunk of client.bytes(readContent, wanted)) await io.write(chunk)
+      // A stream of another kind may keep a chunk after it has written it.
+      const isLent = io.stdout === process.stdout
+      for await (const chunk of client.bytes(readContent, wanted, { isLent })) {
+        await io.write(chunk)
+        if (isLent && io.stdout.writableLength > 0) await new Promise((sent) => io.stdout.write('', sent))
+      }
     })
   examples(
     command,

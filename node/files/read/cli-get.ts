@@ -45,17 +45,16 @@ export const register: Register = (program, io) => {
       if (update)
         return updateCopy(io, client, { stored: path, target, from: from && (await contentToRead(client, io, from)) })
       const progress = createProgress(io, 'received')
-      const archive = () => progress.count(client.bytes(getContent, { path, car, cids: !car || undefined }))
+      const archive = () =>
+        progress.count(client.bytes(getContent, { path, car, cids: !car || undefined }, { isLent: !car }))
       if (car !== undefined) await writeOutput(io, target, archive())
       else if (isStdout(target) || (await isPipeOrDevice(target)))
         await writeOutput(io, target, progress.count(fileOrTar(client, path)))
       else
-        await getTree(
-          keeperOf(io),
-          archive(),
-          target,
-          'choose another place with -o, or bring it to this version with --update',
-        )
+        await getTree(keeperOf(io), archive(), target, {
+          mayBlock: 'always',
+          hint: 'choose another place with -o, or bring it to this version with --update',
+        })
       progress.clear()
       if (!isStdout(target)) await io.document({ path, output: target }, () => `saved to ${printable(target)}`)
     })

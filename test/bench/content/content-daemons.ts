@@ -22,7 +22,7 @@ export async function daemonFigures(peers: ReadonlySet<Peer>): Promise<Report> {
   const others = Object.entries(versions).flatMap(([name, version]) => (version ? [name] : []))
   const args = [ROUNDS, FILE_MIB, 'Kairos', ...others].map(String)
   const seconds = await onLoopbackOnly<Record<string, Seconds[]>>(INSIDE, args)
-  const figures = (['add', 'pin', 'cat', 'get'] as const).flatMap((step) => {
+  const figures = (['add', 'pin', 'cat', 'get', 'three'] as const).flatMap((step) => {
     const [ours, ...theirs] = ['Kairos', ...others]
       .filter((who) => seconds[who]![0]![step] !== undefined)
       .map((who): Figure => ({

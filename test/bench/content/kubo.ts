@@ -69,7 +69,7 @@ export class Kubo {
 
   /** Answers when it has all blocks. */
   async pin(cid: string): Promise<void> {
-    await this.#call('pin/add', cid)
+    await this.#ipfs('pin', 'add', cid)
   }
 
   async get(cid: string, target: string): Promise<void> {
@@ -103,8 +103,15 @@ export class Kubo {
   }
 }
 
+/** The output goes through a pipe, as it would to another program. */
 export async function runDiscarding(program: string, args: string[], env = process.env): Promise<void> {
-  const [code] = await once(spawn(program, args, { env, stdio: ['ignore', 'ignore', 'inherit'] }), 'exit')
+  const [code] = await once(
+    spawn('bash', ['-o', 'pipefail', '-c', '"$@" | cat', '-', program, ...args], {
+      env,
+      stdio: ['ignore', 'ignore', 'inherit'],
+    }),
+    'exit',
+  )
   if (code !== 0) throw new Error(`${args.join(' ')} ended with ${code}`)
 }
 

@@ -1,6 +1,4 @@
-import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { PinStatusDocument } from '../../../node/files/pins/schemas.ts'
 import { RealCell } from '../../helpers/cell/cell.ts'
 import { BIN } from '../../helpers/kairos.ts'
 import { Kubo, runDiscarding } from './kubo.ts'
@@ -10,7 +8,7 @@ export interface Pair {
   add(path: string): Promise<string>
   pin(cid: string): Promise<unknown>
   get(cid: string, target: string): Promise<unknown>
-  /** Reads a file with the command, and discards its bytes. */
+  /** Reads a file with the command, into a pipe. */
   cat(cid: string): Promise<unknown>
 }
 
@@ -21,20 +19,25 @@ export const PAIRS: Record<string, (root: string) => Promise<Pair>> = {
   'syncing Kubo': (root) => startKubos(join(root, 'syncing-kubo'), true),
 }
 
+/** Each starts three nodes. @returns a function that adds a file at the first, and waits until all hold it */
+export const TRIOS: Record<string, (root: string) => Promise<(path: string) => Promise<unknown>>> = {
+  async Kairos() {
+    const { stage } = await RealCell.of(3, { apart: true })
+    return (path) => stage.did('a', ['add', '-Q', '--rmin', '3', '--wait', path], { bin: BIN, timeoutMs: 900_000 })
+  },
+  async Kubo(root) {
+    const [first, ...others] = await Promise.all([1, 2, 3].map((number) => Kubo.start(join(root, `trio-${number}`))))
+    for (const other of others) await other.connect(first!)
+    return (path) => first!.add(path).then((cid) => Promise.all(others.map((other) => other.pin(cid))))
+  },
+}
+
 async function startNodes(): Promise<Pair> {
   const cell = await RealCell.of(2, { apart: true })
-  const read = async (file: string) => (await readFile(cell.stage.path('b', file), 'utf8')).trim()
-  const url = `${await read('api')}/api/v1/pins/add`
-  const headers = { authorization: `Bearer ${await read('api.token')}`, 'content-type': 'application/json' }
   const command = { bin: BIN, timeoutMs: 900_000 }
   return {
     add: async (path) => (await cell.stage.did('a', ['add', '--no-pin', '-rQ', path], command)).trim(),
-    async pin(path) {
-      const body = JSON.stringify({ path, replicationMin: 1, replicationMax: 1, allocations: ['b'], wait: {} })
-      const text = await (await fetch(url, { method: 'POST', headers, body })).text()
-      const [copy] = (JSON.parse(text.trim().split('\n').at(-1)!) as Partial<PinStatusDocument>).copies ?? []
-      if (copy?.name !== 'b' || copy.status !== 'pinned') throw new Error(`not pinned: ${text.slice(-300)}`)
-    },
+    pin: (cid) => cell.stage.did('b', ['pin', 'add', cid, '--rmin', '2', '--wait'], command),
     get: (cid, target) => cell.stage.did('b', ['get', cid, '-o', target], command),
     cat: (cid) => runDiscarding(process.execPath, [BIN, '--path', cell.stage.path('b'), 'cat', cid]),
   }

@@ -1,9 +1,9 @@
 /** The actions that threaten the last copy of a file: disks that rot, and programs that keep a file open. */
 import assert from 'node:assert/strict'
 import { closeSync, fstatSync, openSync, statSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { blockFilesOf, rot } from '../../helpers/content/rot.ts'
+import { largeBlocksOf, rot, type StoredBlock } from '../../helpers/content/rot.ts'
 import type { Action } from './actions.ts'
 import { pathsIn } from './oracle.ts'
 import { LARGE_BYTES } from './person.ts'
@@ -13,9 +13,9 @@ const settle = (world: World, device: string, flags = '--wait') =>
   world.attempt(device, `folder status ${world.folder} ${flags}`)
 
 /** A store may be removed or collected at any time. */
-function blocksAt(world: World, node: string): string[] {
+function blocksAt(world: World, node: string): StoredBlock[] {
   try {
-    return blockFilesOf(world.path(node))
+    return largeBlocksOf(world.path(node))
   } catch {
     return []
   }
@@ -23,10 +23,10 @@ function blocksAt(world: World, node: string): string[] {
 
 /** Damages the blocks with these names on a node. */
 function rotAt(world: World, node: string, names: string[]): void {
-  for (const file of blocksAt(world, node).filter((one) => names.includes(basename(one)))) {
+  for (const block of blocksAt(world, node).filter(({ name }) => names.includes(name))) {
     try {
-      rot(file)
-      world.note(`${basename(file)} rots on ${node}`)
+      rot(block)
+      world.note(`${block.name} rots on ${node}`)
     } catch {
       // It has just been collected.
     }
@@ -43,12 +43,12 @@ export const CUSTODY: Record<string, Action> = {
   /** Every device then gives up its own copy, as far as the trash lets it. */
   async 'damage blocks'(world, dice, device) {
     world.hasLostBlocks = world.oracle.hasDamage = world.oracle.mayRepeatThePast = true
-    const before = new Set(blocksAt(world, 'desk'))
+    const before = new Set(blocksAt(world, 'desk').map(({ name }) => name))
     world.edit(device, dice, (person) => person.write(`${world.newName('heirloom')}/film`, 8 * LARGE_BYTES))
     for (const node of [device, ...DEVICES]) await settle(world, node)
     const blocks = blocksAt(world, 'desk')
-    const chosen = [dice.pick(blocks.filter((file) => !before.has(file))), dice.pick(blocks)]
-    const names = chosen.map((file) => basename(file ?? ''))
+    const chosen = [dice.pick(blocks.filter(({ name }) => !before.has(name))), dice.pick(blocks)]
+    const names = chosen.map((block) => block?.name ?? '')
     for (const node of dice.chance(0.7) ? DEVICES : ['desk']) rotAt(world, node, names)
     if (dice.chance(0.7)) {
       const small = world.newName('small')

@@ -6,7 +6,7 @@ import type { RealCell } from './cell.ts'
 import { BIN, cleanEnv } from '../kairos.ts'
 import { LONGEST_START_MS, pidOf } from '../processes.ts'
 
-const CALLS = 'write,pwrite64,fsync,fdatasync,rename,unlink'
+const CALLS = 'write,pwrite64,pwritev,fsync,fdatasync,rename,unlink'
 const WRITES = 30
 
 /** strace notes what a process writes and syncs; without it nobody knows what a power cut would take. */

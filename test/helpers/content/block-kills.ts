@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdir, readFile, rm, stat, truncate } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { readdir, readFile, stat, truncate } from 'node:fs/promises'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { CID } from 'multiformats/cid'
 import { collect, type BlockStore } from '../../../node/files/content/blocks/index.ts'
@@ -9,7 +9,7 @@ import { openBlockStore } from './blocks.ts'
 import { writtenFiles } from '../cell/cell-power.ts'
 
 const WRITER = new URL('./block-writer.ts', import.meta.url).pathname
-const CALLS = 'write,pwrite64,fsync,fdatasync,rename,unlink'
+const CALLS = 'write,pwrite64,pwritev,fsync,fdatasync,rename,unlink'
 
 export interface Acknowledged {
   held: Set<string>
@@ -37,50 +37,24 @@ export async function writeUntilKilled(path: string, lines: number, trace?: stri
 }
 
 /**
- * What a power cut leaves: of each file what was synced, and of blocks only those whose place in
- * their directory was synced after they got it.
+ * What a power cut leaves: of each file what was synced.
  *
  * @returns bytes that are gone
  */
 export async function keepSynced(path: string, trace: string): Promise<number> {
   const text = await readFile(trace, 'latin1')
   const written = writtenFiles(text)
-  const unplaced = unplacedFiles(text)
   let gone = 0
   for (const entry of await readdir(path, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue
     const file = join(entry.parentPath, entry.name)
     const { size } = await stat(file)
-    const synced = unplaced.has(file) ? 0 : (written.get(file)?.synced ?? size)
+    const synced = written.get(file)?.synced ?? size
     if (synced >= size) continue
     gone += size - synced
-    if (unplaced.has(file)) await rm(file)
-    else await truncate(file, synced)
+    await truncate(file, synced)
   }
   return gone
-}
-
-/** Blocks that were renamed, and no sync of their directory that began later has ended. */
-function unplacedFiles(trace: string): Set<string> {
-  const waiting = new Map<string, Set<string>>()
-  const begun = new Map<string, { call: string; names: string[] }>()
-  for (const line of trace.split('\n')) {
-    const [, thread = '', rest = ''] = /^(\d+) +(.*)$/.exec(line) ?? []
-    const resumed = /^<\.\.\. \w+ resumed>(.*)$/.exec(rest)
-    const before = begun.get(thread)
-    const call = resumed === null ? rest : `${before?.call ?? ''}${resumed[1]}`
-    const directory = /^fsync\(\d+<([^>]*)>/.exec(call)?.[1]
-    const names = resumed === null ? [...(waiting.get(directory ?? '') ?? [])] : (before?.names ?? [])
-    if (call.endsWith('<unfinished ...>')) {
-      begun.set(thread, { call: call.slice(0, -'<unfinished ...>'.length), names })
-      continue
-    }
-    if (!call.endsWith('= 0')) continue
-    for (const name of names) waiting.get(directory!)?.delete(name)
-    const to = /^rename\("[^"]*"\.*, "([^"]*)"/.exec(call)?.[1]
-    if (to !== undefined) waiting.set(dirname(to), (waiting.get(dirname(to)) ?? new Set()).add(to))
-  }
-  return new Set([...waiting.values()].flatMap((names) => [...names]).filter((name) => name.endsWith('.data')))
 }
 
 /**

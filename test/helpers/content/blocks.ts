@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { mkdir, readdir, readFile } from 'node:fs/promises'
+import { glob, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { base32upper } from 'multiformats/bases/base32'
 import { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
@@ -12,7 +13,7 @@ export interface Block {
   bytes: Uint8Array
 }
 
-/** One that is packed into the index, and one that is a file. */
+/** One that may lie in the index, and one that lies in a pack of large blocks. */
 export const SMALL = 1000
 export const LARGE = 200_000
 
@@ -48,8 +49,18 @@ export async function findOnDisk(path: string, blocks: Block[]): Promise<Block[]
   return blocks.filter(({ bytes }) => all.includes(bytes.subarray(0, 16)) || all.includes(bytes.subarray(-16)))
 }
 
-/** The files of large blocks. */
+/** Stores blocks in files of their own, as releases up to 0.9.0 did. @returns the files */
+export function plantFiles(path: string, blocks: Block[]): Promise<string[]> {
+  const plant = async ({ cid, bytes }: Block): Promise<string> => {
+    const name = base32upper.encode(cid.multihash.bytes)
+    await mkdir(join(path, name.slice(-2)), { recursive: true, mode: 0o700 })
+    await writeFile(join(path, name.slice(-2), `${name}.data`), bytes, { mode: 0o600 })
+    return join(path, name.slice(-2), `${name}.data`)
+  }
+  return Promise.all(blocks.map(plant))
+}
+
+/** The files of single blocks that have not moved into packs. */
 export async function blockFiles(path: string): Promise<string[]> {
-  const entries = await readdir(path, { recursive: true, withFileTypes: true })
-  return entries.filter(({ name }) => name.endsWith('.data')).map((entry) => join(entry.parentPath, entry.name))
+  return (await Array.fromAsync(glob('*/*.data', { cwd: path }))).map((name) => join(path, name))
 }

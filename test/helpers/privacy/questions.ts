@@ -218,6 +218,7 @@ export const PROTOCOLS: Record<string, Question<Exchange>> = {
   '/kairos/guest/1.0.0': OPENED,
   '/kairos/inclusion/1.0.0': () => asCbor({ epoch: 1, root: zeros(32), author: zeros(32) }),
   '/kairos/lane/1.0.0': OPENED,
+  '/kairos/lane/1.1.0': OPENED,
   '/kairos/links/1.0.0': () => asCbor({ type: 'links' }),
   '/kairos/phases/1.0.0': () => asCbor({ omega: 0, slotUs: 1_000_000 }),
   '/kairos/pins/1.0.0': ({ cids }) =>

@@ -21,7 +21,7 @@ const IN_A_DATABASE = ['*.log', '*.ldb', 'MANIFEST-*', 'CURRENT', '(SYNCED|FILES
 /** Each kind of file in the directory of a stopped node. */
 export const KINDS = [
   ...DATABASES.flatMap((database) => IN_A_DATABASE.map((file) => `${database}/${file}`)),
-  'blocks/*/*.data',
+  'blocks/packs/*.pack',
   'node.key',
   'genesis',
   'certificate',
@@ -223,8 +223,8 @@ export class DamagedCell {
     const listed = await this.#did('pin', 'ls', '--features', '--all', '-q')
     for (const cid of this.#pins.keys()) expect(listed, 'the pinset').to.contain(cid)
     await this.#did('repo', 'gc')
-    // Nothing reads the file of a large block before somebody asks for it.
-    if (kind.endsWith('.data')) await stage.kairos(this.#victim, ['repo', 'verify'])
+    // Nothing reads a large block before somebody asks for it.
+    if (kind.endsWith('.pack')) await stage.kairos(this.#victim, ['repo', 'verify'])
     // The pins of a lost block are found in the background, and count as held until then.
     await eventually('the node holds every pin', async () => {
       if (this.#isAlone && kind.startsWith('blocks/')) await this.#addLostAgain()

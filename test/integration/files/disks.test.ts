@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { mkdir, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import { basename } from 'node:path'
 import { RealCell } from '../../helpers/cell/cell.ts'
-import { blockFile, rot } from '../../helpers/content/block-rot.ts'
+import { findBlock, rotAt } from '../../helpers/content/rot.ts'
 import { PinNodes } from '../../helpers/content/pin-nodes.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 import { needs } from '../../helpers/systems.ts'
@@ -28,18 +28,19 @@ describe('a cell with a disk that half works', function () {
     const bytes = randomBytes(200_000)
     const cid = await nodes.add('a', bytes)
     await nodes.pin('a', cid, { replicationMin: allocations.length, replicationMax: allocations.length, allocations })
-    return { cid, bytes, file: await blockFile(cell.stage.path('b'), bytes) }
+    return { cid, bytes }
   }
-  const isRepaired = ({ file, bytes }) =>
-    eventually('the block is whole again', async () => (await readFile(file).catch(() => undefined))?.equals(bytes))
+  const findAtB = ({ bytes }) => findBlock(cell.stage.path('b'), bytes)
+  const isRepaired = (pin) => eventually('the block is whole again', () => findAtB(pin))
 
   it('reads an unreadable block from another holder, repairs it, and warns until that is cleared', async function () {
     needs(this, 'Linux')
     const pin = await pinAt('a', 'b')
     await nodes.held('a', pin.cid, 2)
-    await rm(pin.file)
+    const { pack } = findAtB(pin)!
+    await rm(pack)
     // This file opens, and a read at its start fails with EIO.
-    await symlink('/proc/self/mem', pin.file)
+    await symlink('/proc/self/mem', pack)
     assert.deepEqual(await nodes.cat('b', pin.cid), pin.bytes)
     await isRepaired(pin)
     assert.match((await findCheck(nodes, 'b', 'block health')).message, /1 damaged block and repaired 1.*EIO/)
@@ -52,28 +53,29 @@ describe('a cell with a disk that half works', function () {
     await nodes.pin('a', cid, { replicationMin: 3, replicationMax: 3 })
     await nodes.held('a', cid, 3)
     await cell.end('b')
-    await rm(cell.stage.path('b', 'blocks', 'index'), { recursive: true })
+    for (const part of ['index', 'packs'])
+      await rm(cell.stage.path('b', 'blocks', part), { recursive: true, force: true })
     await cell.run('b')
     await nodes.held('a', cid, 3)
     assert.match((await findCheck(nodes, 'b', 'block health')).message, /index of the block store was lost/)
   })
 
-  it('repairs the blocks that nobody reads when their directories or the whole store have gone', async () => {
+  it('repairs the blocks that nobody reads when their packs or the whole store have gone', async () => {
     // With a node to spare, the cell's short grace could move the pins before b has made its store anew.
     const pins = [await pinAt('a', 'b', 'c'), await pinAt('a', 'b', 'c')]
-    for (const gone of [pins.map(({ file }) => dirname(file)), [cell.stage.path('b', 'blocks')]]) {
+    for (const gone of [cell.stage.path('b', 'blocks', 'packs'), cell.stage.path('b', 'blocks')]) {
       for (const { cid } of pins) await nodes.held('a', cid, 3)
-      for (const [at, path] of [...new Set(gone)].entries())
-        await rename(path, cell.stage.path(`gone-${gone.length}-${at}`))
+      await rename(gone, cell.stage.path(`gone-${basename(gone)}`))
       assert.deepEqual(await nodes.rows('a', `query?what=block&peer=b&cid=${pins[0].cid}`), [])
       for (const pin of pins) await isRepaired(pin)
     }
   })
 
   it('replaces a holder that cannot write, counts its copy nowhere, and uses it again later', async () => {
-    const unfinished = cell.stage.path('b', 'blocks', 'unfinished')
-    await rm(unfinished, { recursive: true })
-    await writeFile(unfinished, '')
+    for (const name of ['a', 'b', 'c']) await nodes.gc(name)
+    const packs = cell.stage.path('b', 'blocks', 'packs')
+    await rename(packs, `${packs}.away`)
+    await writeFile(packs, '')
     const [moved, stuck] = [await pinAt('a', 'b'), await pinAt('a', 'b', 'c')]
     const { copies } = await nodes.held('a', moved.cid, 2)
     assert.deepEqual(
@@ -89,7 +91,8 @@ describe('a cell with a disk that half works', function () {
     assert.match((await cell.stage.kairos('a', ['stable'])).stdout, /too few copies/)
     const countHolders = async () => (await nodes.pin('a', await nodes.add('a', randomBytes(9)))).allocations.length
     await eventually('it gets no new pins', async () => (await countHolders()) === 2)
-    await rm(unfinished)
+    await rm(packs)
+    await rename(`${packs}.away`, packs)
     await nodes.held('a', stuck.cid, 3)
     await eventually('it gets new pins', async () => (await countHolders()) === 3)
   })
@@ -127,7 +130,7 @@ describe('a node alone', function () {
     await writeFile(stage.path('photos', 'whole.jpg'), 'whole')
     const add = () => stage.did('one', ['add', '-r', stage.path('photos'), '--pin', '--wait', '--name', 'album'])
     await add()
-    await rot(stage.path('one'), bytes)
+    rotAt(stage.path('one'), bytes)
     const named = /"album" \(2019\/beach.jpg\)/
     assert.match((await eventually('doctor names it', () => findCheck(nodes, 'one', 'lost blocks'))).message, named)
     await enter('away')

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
-import { basename, dirname } from 'node:path'
+import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { Operators } from '../../helpers/chain/operators.ts'
-import { blockFilesOf, rot } from '../../helpers/content/rot.ts'
+import { largeBlocksOf, rot, rotAt } from '../../helpers/content/rot.ts'
 import { eventually } from '../../helpers/processes.ts'
 import { needs } from '../../helpers/systems.ts'
 
@@ -33,14 +33,15 @@ describe('the last good copy of a file in a folder', function () {
     await did('desk', 'folder restore docs', name, '--to', path(`restored-${++restores}`))
     return fs.readFileSync(path(`restored-${restores}`, name))
   }
-  /** Stores a new file from a device. @returns its content, and the files of its blocks at desk */
+  const namesAtDesk = () => new Set(largeBlocksOf(path('desk')).map(({ name }) => name))
+  /** Stores a new file from a device. @returns its content, and its blocks at desk */
   const add = async (device: string, name: string, size = 600_000) => {
-    const [before, content] = [new Set(blockFilesOf(path('desk'))), randomBytes(size)]
+    const [before, content] = [namesAtDesk(), randomBytes(size)]
     fs.mkdirSync(dirname(at(device, name)), { recursive: true })
     fs.writeFileSync(at(device, name), content)
     await synced(device, 'desk', 'laptop')
     await eventually('the copy is complete', async () => (await status('desk')).copies?.holders === 1)
-    return { content, blocks: blockFilesOf(path('desk')).filter((file) => !before.has(file)) }
+    return { content, blocks: largeBlocksOf(path('desk')).filter(({ name }) => !before.has(name)) }
   }
   const hold = async (device: string, what: string) => {
     await did(device, `folder only docs ${what}`)
@@ -142,7 +143,7 @@ describe('the last good copy of a file in a folder', function () {
       const { content, blocks } = await add('desk', 'film', 5_000_000)
       await did('laptop', 'repo gc')
       const { version } = await status('desk')
-      rot(blocks[0]!)
+      rotAt(path('desk'), blocks[0]!)
       await run('desk', 'repo verify')
       const newest = async () => JSON.parse(await did('desk', 'folder history docs --json')).versions[0].version
       await eventually('a new version', async () => (await newest()) !== version)
@@ -156,7 +157,7 @@ describe('the last good copy of a file in a folder', function () {
       const { content, blocks } = await add('laptop', '2024/wedding.jpg')
       await hold('laptop', 'kept')
       assert.match(await did('laptop', 'folder trash ls docs'), /yes +2024\/wedding/)
-      rot(blocks[0]!)
+      rotAt(path('desk'), blocks[0]!)
       const said = await did('laptop', 'folder trash empty docs 2024 --stored')
       assert.match(said, /deleted 0 files.*\nkept 2024\/wedding.jpg: its stored copy is damaged/)
       await eventually('the copy has healed', async () =>
@@ -171,7 +172,7 @@ describe('the last good copy of a file in a folder', function () {
       const { content, blocks } = await add('laptop', 'letter')
       await did('laptop', 'folder pause docs')
       await did('laptop', 'repo gc')
-      rot(blocks[0]!)
+      rotAt(path('desk'), blocks[0]!)
       assert.match((await run('desk', 'folder prune docs')).stderr, /nothing was removed.*cannot be read/)
       const settled = () =>
         eventually('the round has ended', () => status('desk').then((one) => /sync$|incomplete/.test(one.state) && one))
@@ -185,12 +186,12 @@ describe('the last good copy of a file in a folder', function () {
     })
 
     it('gets its listing back from a device that has read it', async () => {
-      const before = new Set(blockFilesOf(path('desk')))
+      const before = namesAtDesk()
       await did('laptop', 'folder pause docs')
-      // A listing of this size has a file of its own in the store.
+      // A listing of this size is a large block.
       for (let file = 0; file < 200; file++) fs.writeFileSync(at('desk', `kept/${file}${'\\'.repeat(250)}`), '')
       await synced('desk')
-      for (const file of blockFilesOf(path('desk'))) if (!before.has(file)) rot(file)
+      for (const block of largeBlocksOf(path('desk'))) if (!before.has(block.name)) rot(block)
       assert.match(await did('desk', 'folder status docs --verify'), /state: +in sync/)
       assert.equal((await stored(`kept/7${'\\'.repeat(250)}`)).length, 0)
       for (const name of fs.readdirSync(at('desk', 'kept')).slice(110)) fs.rmSync(at('desk', `kept/${name}`))
@@ -206,11 +207,9 @@ describe('the last good copy of a file in a folder', function () {
       await did('friend', 'folder recover --key-file', path('key'), path('recovered'))
       assert.deepEqual(fs.readFileSync(path('recovered', 'film')), fs.readFileSync(at('laptop', 'film')))
       await mesh.kill('laptop')
-      rot(blocks[0]!)
+      const isWhole = rotAt(path('desk'), blocks[0]!)
       await run('desk', 'repo verify')
-      const twin = blockFilesOf(path('friend')).find((file) => basename(file) === basename(blocks[0]!))!
-      await eventually('the block is back', async () => fs.existsSync(blocks[0]!))
-      assert.deepEqual(fs.readFileSync(blocks[0]!), fs.readFileSync(twin))
+      await eventually('the block is back', isWhole)
       await synced('desk')
       assert.deepEqual(await stored('map'), content)
     })

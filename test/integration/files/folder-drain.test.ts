@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { RealCell } from '../../helpers/cell/cell.ts'
-import { blockFilesOf, rot } from '../../helpers/content/rot.ts'
+import { largeBlocksOf, rot } from '../../helpers/content/rot.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 describe('a full node that leaves after a folder has lost a block of its history', function () {
@@ -24,8 +24,8 @@ describe('a full node that leaves after a folder has lost a block of its history
       const { copies } = JSON.parse((await status('--wait')).stdout)
       return copies?.holders >= 2 && (await Promise.all(names.map(idle))).join('').trim() === ''
     })
-    const leaver = names.slice(1).find((name) => blockFilesOf(stage.path(name)).length > 0)!
-    for (const name of names) for (const file of blockFilesOf(stage.path(name))) rot(file)
+    const leaver = names.slice(1).find((name) => largeBlocksOf(stage.path(name)).length > 0)!
+    for (const name of names) largeBlocksOf(stage.path(name)).forEach(rot)
     await eventually('the file is stored again', async () => /"in sync"/.test((await status('--verify')).stdout))
 
     const { stderr } = await stage.kairos(leaver, ['leave', '--yes'])

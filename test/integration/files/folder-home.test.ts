@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { existsSync } from 'node:fs'
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { relative } from 'node:path'
 import { RealCell } from '../../helpers/cell/cell.ts'
-import { blockFilesOf, rot } from '../../helpers/content/rot.ts'
+import { largeBlocksOf, rotAt } from '../../helpers/content/rot.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 describe('the home cell of a folder, with three full nodes and a light device', function () {
@@ -59,13 +57,12 @@ describe('the home cell of a folder, with three full nodes and a light device', 
 
   it('heals a block from another full node, and by a new version once all have lost it', async () => {
     const version = await synced(3)
-    const [block] = blockFilesOf(path('a'))
-    const at = (node: string) => path(node, relative(path('a'), block!))
-    rot(at('b'))
+    const [block] = largeBlocksOf(path('a'))
+    const isWhole = rotAt(path('b'), block!)
     await run('b', 'repo', 'verify')
-    await eventually('b has the block again', () => existsSync(at('b')))
+    await eventually('b has the block again', isWhole)
     assert.equal(await synced(3), version)
-    for (const node of ['a', 'b', 'c']) rot(at(node))
+    for (const node of ['a', 'b', 'c']) rotAt(path(node), block!)
     assert.match(await did('desk', 'folder', 'status', 'notes', '--verify'), /state: +in sync/)
     assert.notEqual(await synced(3), version)
     await restored(await synced(3), 'healed')

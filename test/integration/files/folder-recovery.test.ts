@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { erase, largeBlocksOf } from '../../helpers/content/rot.ts'
 import { ROOT } from '../../helpers/kairos.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
@@ -93,8 +94,7 @@ describe('the recovery of folders in a mesh of two operators', function () {
 
   it('skips and names a file whose block the host has lost', async () => {
     await mesh.end('alpha')
-    const blocks = readdirSync(path('beta', 'blocks'), { recursive: true }).map((name) => path('beta', 'blocks', name))
-    rmSync(blocks.find((file) => statSync(file).size === 1_048_576)!)
+    erase(largeBlocksOf(path('beta')).find(({ size }) => size === 1_048_576)!)
     const { code, stdout } = await recover('damaged', 'films.key')
     assert.match(stdout, /Wrote 3 files.*Skipped:\n +(b|film): no host/s)
     assert.equal(code, 1)

@@ -1,7 +1,6 @@
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
-import { rm } from 'node:fs/promises'
-import { blockFiles } from '../../helpers/content/blocks.ts'
+import { erase, findBlock, largeBlocksOf } from '../../helpers/content/rot.ts'
 import { RealCell } from '../../helpers/cell/cell.ts'
 import { PinNodes } from '../../helpers/content/pin-nodes.ts'
 import { eventually } from '../../helpers/processes.ts'
@@ -26,13 +25,11 @@ describe('a real node that has lost what it says it holds', () => {
       const { copies } = await nodes.status('c', cid)
       return copies.every(({ proven }) => proven !== null)
     })
-    const files = await blockFiles(cell.stage.path(liar, 'blocks'))
-    for (const file of files) await rm(file)
+    const blocks = largeBlocksOf(cell.stage.path(liar))
+    expect(blocks).to.have.length(3)
+    blocks.forEach(erase)
     // Nobody reads them but who is challenged.
-    await eventually('the blocks are there again', async () => {
-      const found = await blockFiles(cell.stage.path(liar, 'blocks'))
-      return files.length > 0 && files.every((file) => found.includes(file))
-    })
+    await eventually('the blocks are there again', () => blocks.every((one) => findBlock(cell.stage.path(liar), one)))
     const healed = Date.now()
     await eventually('its copy is proven again', async () => {
       const { pinned, copies } = await nodes.status('c', cid)

@@ -3,9 +3,10 @@ import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import type { VerifyRow } from '../../../node/app/start/operations.ts'
-import { blockFiles, openBlockStore } from '../../helpers/content/blocks.ts'
+import { openBlockStore } from '../../helpers/content/blocks.ts'
 import { RealCell } from '../../helpers/cell/cell.ts'
 import { block, node, type Block } from '../../helpers/content/pin-fixtures.ts'
+import { rotAt } from '../../helpers/content/rot.ts'
 import { PinNodes } from '../../helpers/content/pin-nodes.ts'
 import { eventually } from '../../helpers/processes.ts'
 import { pinnedOnlyIfAsked } from '../../helpers/content/add-flags.ts'
@@ -117,19 +118,13 @@ describe('bad input for pins, at real nodes', () => {
   })
 
   it('a block that does not match its hash is found, and mended from another copy', async () => {
-    const damage = async (): Promise<void> => {
-      for (const file of await blockFiles(cell.stage.path('a', 'blocks'))) {
-        const bytes = await readFile(file)
-        bytes[0]! ^= 1
-        await writeFile(file, bytes)
-      }
-    }
-    await damage()
+    const damage = () => rotAt(cell.stage.path('a'), kept.bytes)
+    damage()
     const found = await cell.stage.kairos('a', ['repo', 'verify', '--json'])
     expect([found.code, found.stdout.includes('"damaged"')]).to.deep.equal([5, true])
     // What a pin lacks it fetches by itself.
     await eventually('all is well again', async () => (await nodes.verify('a')).length === 0)
-    await damage()
+    damage()
     const rows = await nodes.rows<VerifyRow>('a', 'repo/verify', { repair: true })
     expect(rows.map(({ type }) => type))
       .to.include('repaired')

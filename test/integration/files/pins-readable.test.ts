@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { mkdir, rm } from 'node:fs/promises'
+import { rename, rm, symlink } from 'node:fs/promises'
 import { RealCell } from '../../helpers/cell/cell.ts'
 import { PinNodes } from '../../helpers/content/pin-nodes.ts'
-import { blockFile, rot } from '../../helpers/content/block-rot.ts'
+import { rotAt } from '../../helpers/content/rot.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const LEAF_BYTES = 1_048_576
@@ -37,21 +37,21 @@ describe('a copy that is given up for one that has rotted', function () {
 
   it('stays as a surplus copy until the holder has repaired all of its blocks from it', async () => {
     const { cid, first, last } = await pinned('b', ['a', 'b'])
-    const healed = [await rot(cell.stage.path('b'), first), await rot(cell.stage.path('b'), last)]
+    const healed = [rotAt(cell.stage.path('b'), first), rotAt(cell.stage.path('b'), last)]
     await nodes.pin('b', cid, { replicationMin: 1, replicationMax: 1, allocations: ['b'] })
     await isFreed('a')
-    for (const isWhole of healed) assert.ok(await isWhole())
+    for (const isWhole of healed) assert.ok(isWhole())
   })
 
   it('stays on the light node that asked for the pin', async () => {
     await cell.enter('light', (await cell.stage.did('a', ['invite', '--role', 'light', '--allow', 'all', '-q'])).trim())
     await cell.run('light')
     const { first } = await pinned('light', ['a'])
-    const isWhole = await rot(cell.stage.path('a'), first)
+    const isWhole = rotAt(cell.stage.path('a'), first)
     await nodes.gc('light')
     assert.match((await cell.stage.kairos('light', ['doctor', '--all'])).stdout, /damaged\s+or\s+missing\s+on\s+a/)
     await isFreed('light')
-    assert.ok(await isWhole())
+    assert.ok(isWhole())
     await cell.end('light')
   })
 
@@ -59,10 +59,10 @@ describe('a copy that is given up for one that has rotted', function () {
     const { cid, first } = await pinned('c', ['b', 'c'])
     await nodes.pin('c', cid, { replicationMin: 1, replicationMax: 2 })
     await cell.stage.did('a', ['members', 'drain', 'a'])
-    // The holder can neither read nor replace this block.
-    const file = await blockFile(cell.stage.path('b'), first)
-    await rm(file)
-    await mkdir(file)
+    // The holder can neither read nor replace its blocks.
+    const packs = cell.stage.path('b', 'blocks', 'packs')
+    await rename(packs, `${packs}.away`)
+    await symlink(packs, packs)
     await cell.stage.did('a', ['members', 'drain', 'c'])
     await eventually('doctor says why', async () =>
       /pin handover/.test((await cell.stage.kairos('c', ['doctor', '--all'])).stdout),
@@ -70,9 +70,10 @@ describe('a copy that is given up for one that has rotted', function () {
     const { stderr } = await cell.stage.kairos('c', ['leave', '--yes', '--drain-timeout', '1s'])
     assert.match(stderr, /did not move elsewhere: .*\bb\b/)
     assert.ok((await nodes.get('a', cid)).allocations.includes(cell.peerId('c')))
-    await rm(file, { recursive: true })
-    const isWhole = await rot(cell.stage.path('b'), first)
+    await rm(packs)
+    await rename(`${packs}.away`, packs)
+    const isWhole = rotAt(cell.stage.path('b'), first)
     await cell.stage.did('c', ['leave', '--yes'])
-    assert.ok(await isWhole())
+    assert.ok(isWhole())
   })
 })

@@ -1,10 +1,10 @@
 import { expect } from 'chai'
 import { randomBytes } from 'node:crypto'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import type { UsageEntry, UsageRow, UsageTotal } from '../../../node/files/du/routes.ts'
 import type { CopyCheck } from '../../../node/files/verify/routes.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
-import { blockFilesOf, rot } from '../../helpers/content/rot.ts'
+import { erase, largeBlocksOf, rot } from '../../helpers/content/rot.ts'
 import { eventually } from '../../helpers/processes.ts'
 
 const SETTINGS = { KAIROS_SIGNAL_SOURCE: 'none' }
@@ -19,7 +19,7 @@ describe('a data set with versions, in a cell of two and at a keeper', () => {
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line))
-  const filesOf = (node: string): string[] => blockFilesOf(mesh.stage.path(node))
+  const blocksOf = (node: string) => largeBlocksOf(mesh.stage.path(node))
 
   async function verify(node: string, what: string) {
     const { code, stdout } = await mesh.stage.kairos(node, ['pin', 'verify', what, '--all', '--json'])
@@ -83,12 +83,12 @@ describe('a data set with versions, in a cell of two and at a keeper', () => {
   })
 
   it('is repaired where blocks are damaged or gone, for all its versions', async () => {
-    rot(filesOf('second')[0]!)
-    for (const file of filesOf('beta')) await rm(file)
+    rot(blocksOf('second')[0]!)
+    blocksOf('beta').forEach(erase)
     const [newest, oldest] = [await verify('alpha', versions[1]!), await verify('alpha', versions[0]!)]
     expect([newest, oldest.code]).to.deep.equal([{ ...newest, code: 0, alpha: 'whole 0' }, 0])
     expect(newest.beta).to.match(/^repaired [1-4]$/)
-    expect(filesOf('beta')).to.have.length(5)
+    expect(blocksOf('beta')).to.have.length(5)
     for (const node of ['second', 'beta']) await did(node, 'repo', 'verify')
     expect(await did('alpha', 'pin', 'status', versions[1]!)).to.include('at beta: held')
   })

@@ -4,5 +4,5 @@ ash founds a mesh
 ash pins a large file with 1 copies and waits
 bay joins ash as a voter
 bay makes a backup
-a block file of ash is cut
+a large block of ash is zeroed
 bay collects garbage

@@ -19,4 +19,4 @@ ash renames ash to bay, and within 85 ms
 cob joins ash as a witness, and within 333 ms
 ash crashes, and a file of blocks/index is flipped
 cob boots with a date 46 days ahead, and within 65 ms
-a block file of ash is cut, and within 30 ms
+a large block of ash is zeroed, and within 30 ms

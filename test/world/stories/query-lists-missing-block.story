@@ -2,4 +2,4 @@
 ash founds a mesh
 bay joins ash as a voter
 ash pins a large file with 2 copies and waits
-a block file of ash is deleted
+a large block of ash is zeroed

@@ -3,6 +3,6 @@ ash founds a mesh
 bay joins ash as a voter
 cob joins ash as a voter
 ash pins a large file with 2 copies and waits
+a pack of large blocks of ash is gone
 ash pins a large file with 2 copies and waits
-a directory of block files of ash is gone
-a block file of ash lies on a bad sector
+a pack of large blocks of ash lies on a bad sector

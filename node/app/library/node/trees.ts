@@ -75,7 +75,7 @@ export async function get(
 ): Promise<void> {
   const path = await versionMeant(context.client, cid, at)
   const archive = counting(context, 'receive')(context.client.bytes(getContent, { path, cids: true }))
-  await getTree(context.keeper, archive, target, 'choose another place, or call updateCopy')
+  await getTree(context.keeper, archive, target, { mayBlock: true, hint: 'choose another place, or call updateCopy' })
 }
 
 export async function update(

@@ -7,7 +7,7 @@ import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
 import type { Range } from './pack-format.ts'
 import { decodeRow, encodeRow, type Row } from './row.ts'
 
-/** The index lies beside the files. Shards have two-letter names, so this name cannot collide with one. */
+/** The index lies beside the packs. */
 export const INDEX_DIRECTORY = 'index'
 const MIB = 1_048_576
 /** An idle node keeps this much in memory at most, and maps 38 table files of 2 MiB. */
@@ -91,14 +91,12 @@ export interface Change {
   before: Row | undefined
   /** The block itself, when the row says that it is packed. */
   bytes?: Uint8Array
-  /** The checksum of the file, if it has just been written. */
-  checksum?: Uint8Array
   /** The change need not be synced, because a later commit will do that. */
   isDeferred?: boolean
 }
 
 /**
- * A row for every block of the store, the small blocks that are in no pack, checksums of the files, and the
+ * A row for every block of the store, the small blocks that are in no pack, and the
  * totals, which change in the same batch as the rows. Keys are multihashes.
  */
 export class BlockIndex {
@@ -165,11 +163,6 @@ export class BlockIndex {
     return (await this.#readable()).packed.get(key).catch(nullIfDamaged)
   }
 
-  /** @returns undefined for a file that an older release wrote, or that was found without a row; null as `packed` */
-  async checksum(key: Uint8Array): Promise<Uint8Array | undefined | null> {
-    return (await this.#readable()).checksums.get(key).catch(nullIfDamaged)
-  }
-
   /** Records in the version of the index that the store has packs. */
   async allowPacks(): Promise<void> {
     await setVersion((await this.#writable()).database, VERSION_WITH_PACKS)
@@ -209,14 +202,6 @@ export class BlockIndex {
       listed.push({ key, row: decodeRow(encoded) })
     }
     return listed
-  }
-
-  /** Lists the keys of the files that have a checksum, without going through the rows of the small blocks. */
-  async listFiles(after: Uint8Array | undefined, limit: number): Promise<Uint8Array[]> {
-    const { checksums } = await this.#readable()
-    const keys: Uint8Array[] = []
-    for await (const key of checksums.keys({ limit, ...(after !== undefined && { gt: after }) })) keys.push(key)
-    return keys
   }
 
   /**
@@ -287,7 +272,7 @@ export class BlockIndex {
     this.#totals = this.#durable
     // A block needs no checksum: it is checked by its hash, and a damaged one can be fetched again.
     const packed = database.sublevel('packed', { selfChecked: true })
-    // A damaged checksum of a file does no harm: the file is hashed then.
+    // Earlier releases kept a checksum for each file here. It goes with the file.
     const checksums = database.sublevel('checksums', { selfChecked: true })
     return { database, meta, packed, checksums, rows: database.sublevel('rows'), packs: database.sublevel('packs') }
   }
@@ -347,9 +332,8 @@ function packedWrite({ key, row, before, bytes }: Change): Write[] {
   return isInner(before) && !isInner(row) ? [{ type: 'del', key }] : []
 }
 
-function checksumWrite({ key, row, before, checksum }: Change): Write[] {
-  if (checksum !== undefined) return [{ type: 'put', key, value: checksum }]
-  return row === undefined && before?.packed === false ? [{ type: 'del', key }] : []
+function checksumWrite({ key, row, before }: Change): Write[] {
+  return before?.packed === false && row?.packed !== false ? [{ type: 'del', key }] : []
 }
 
 function jsonWrite(key: string, value: object | undefined): Write {

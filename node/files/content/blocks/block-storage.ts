@@ -3,16 +3,19 @@ import type { MultihashDigest } from 'multiformats/hashes/interface'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
-import { freeBuffer } from '../../../base/host/block-buffers.ts'
+import { freeBuffer, isPooled } from '../../../base/host/block-buffers.ts'
+import { afterTrial } from '../../../base/host/trial.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
-import { BlockFiles } from './block-files.ts'
 import type { BlockIndex, State, Totals } from './block-index.ts'
-import { checksumOf } from './checksum.ts'
 import { DiskRoom } from '../../../base/storage/disk-room.ts'
 import { FreshBlocks } from './fresh-blocks.ts'
 import { matches } from './hashes.ts'
+import { hasOwnChecksum, isLarge } from './large-records.ts'
 import { compareWithLastRun, nameRun } from './last-run.ts'
+import { migrateFiles } from './migrate-files.ts'
+import { OldFiles } from './old-files.ts'
 import type { Block, BlockStoreInit, StoreOptions } from './options.ts'
+import { PackFiles } from './pack-files.ts'
 import { Packs } from './packs.ts'
 import { RecentRows } from './recent-rows.ts'
 import { reclaimPacks, type ReclaimOptions } from './reclaim.ts'
@@ -21,6 +24,7 @@ import type { Row } from './row.ts'
 import { allEnded, RunWriter, type NewBlock } from './run-writer.ts'
 import { openIndex, takeStrayTables } from './salvage-index.ts'
 import { StoreCheck } from './store-check.ts'
+import { StoreDirectory } from './store-directory.ts'
 import { StrayFiles } from './stray-files.ts'
 import { UnreadableBlocks } from './unreadable-blocks.ts'
 
@@ -30,10 +34,10 @@ const RECLAIMING = ''
 type Check = 'hash' | 'checksum'
 
 /**
- * Keeps the files and the index consistent. All changes to one block are serialised.
+ * Keeps the packs, the old files and the index consistent. All changes to one block are serialised.
  *
- * A file without a row (after a crash, or from a store that had no index) is indexed after `open`, in the background or
- * on request. A row whose file or record is gone is removed, and is made again when they return.
+ * An old file without a row is indexed after `open`, in the background or on request, and then all old files move into
+ * packs. A row whose file or record is gone is removed, and is made again when they return.
  *
  * A block is deleted only after its bytes were read and found wrong. After any other failure it is left where it is.
  */
@@ -45,42 +49,40 @@ export class BlockStorage {
   readonly #init: BlockStoreInit
   readonly #strays: StrayFiles
   #closing = new AbortController()
-  readonly #files: BlockFiles
+  readonly #directory: StoreDirectory
+  readonly #files: OldFiles
   readonly #room: DiskRoom
   readonly #writer: RunWriter
   readonly #queue = new KeyedLock()
   readonly #recent = new RecentRows()
   readonly #unreadable = new UnreadableBlocks()
-  /** The last block whose file could not be written, until a probe in its directory succeeds. */
-  #unwritten: MultihashDigest | undefined
+  /** Counts the failed writes since a probe last succeeded. */
+  #failedWrites = 0
   #packs: Packs | undefined
   #state: State = 'closed'
   #adopting: Promise<void> | undefined
+  #migrating: Promise<unknown> = Promise.resolve()
   /** Counts the blocks that were put without a sync, and how many of them are known to be synced. */
   readonly #deferred = { written: 0, synced: 0 }
   #failed: CodedError | undefined
 
   constructor(init: BlockStoreInit) {
     this.#init = init
-    this.#files = new BlockFiles(init.path)
+    this.#directory = new StoreDirectory(init.path)
+    this.#files = new OldFiles(init.path)
     const hint =
       'free some space, for example with `kairos repo gc`, or choose another place with content.path in the configuration'
-    this.#room = new DiskRoom({ path: init.path, writer: 'content', hint, look: () => this.#files.free() })
+    this.#room = new DiskRoom({ path: init.path, writer: 'content', hint, look: () => this.#directory.free() })
     this.#writer = new RunWriter({
-      files: this.#files,
       packs: () => this.#opened(),
       room: this.#room,
       quotaBytes: init.quotaBytes,
       onCommitted: (cid, row, isDeferred) => {
         if (isDeferred) this.#deferred.written += 1
         this.#remember(cid.multihash, row)
-        if (!row.packed) this.fresh.add(cid, row.bytes)
+        if (isLarge(row.bytes)) this.fresh.add(cid, row.bytes)
       },
-      onFailed: (multihash) => {
-        this.#unwritten = multihash
-        // The next start checks the files, and until then they are consulted.
-        this.#strays.mayAppear = true
-      },
+      onFailed: () => (this.#failedWrites += 1),
     })
     const pinnedBytes = async (cid: CID) => init.pinnedBytes?.(cid)
     const parts = { files: this.#files, packs: () => this.#opened(), onReturned: (cid: CID) => this.#returned(cid) }
@@ -107,12 +109,12 @@ export class BlockStorage {
 
   async open(): Promise<void> {
     this.#closing = new AbortController()
-    await this.#files.open()
+    await this.#directory.open()
     // Until the index is open, a failure is thrown.
     const onFatal = (error: CodedError): void => this.#packs && this.#fail(error)
     const canReopen = (): Promise<boolean> => this.#room.isEnoughToReopen()
     const index = await openIndex(this.#init, { onFatal, canReopen })
-    const packs = new Packs(this.#init.path, index, this.#init.now)
+    const packs = new Packs(new PackFiles(this.#init.path, this.#directory.cache), index, this.#init.now)
     try {
       const left = await index.state()
       const found = left === undefined ? 'changed' : await compareWithLastRun(index, this.#files, this.#init.witness)
@@ -134,6 +136,7 @@ export class BlockStorage {
       throw error
     }
     if (!this.#strays.areNone) this.#adopt().catch(() => undefined)
+    await afterTrial(async () => this.#migrate())
   }
 
   /** @param isUnchecked - whether the next start must compare the pins with the store */
@@ -145,6 +148,7 @@ export class BlockStorage {
     this.#state = 'closed'
     this.#closing.abort(closed())
     await this.#adopting?.catch(() => undefined)
+    await this.#migrating
     await this.#queue.takeOver(RECLAIMING, closed(), async () => {}).catch(() => undefined)
     await this.#queue.idle()
     this.#packs = undefined
@@ -182,14 +186,14 @@ export class BlockStorage {
 
   /** Tries the disk again if a write has failed. @throws {CodedError} why it still fails */
   async checkWrites(): Promise<void> {
-    const multihash = this.#unwritten
-    if (multihash === undefined) return
-    await this.#write([{ multihash }], () => this.#files.probe(multihash))
-    if (this.#unwritten === multihash) this.#unwritten = undefined
+    const failures = this.#failedWrites
+    if (failures === 0) return
+    await this.#write([], () => this.#opened().files.probe())
+    this.#failedWrites -= failures
   }
 
   isWiped(): Promise<boolean> {
-    return this.#files.isWiped()
+    return this.#directory.isWiped()
   }
 
   isUnreadable({ multihash }: CID): boolean {
@@ -229,7 +233,7 @@ export class BlockStorage {
     })
   }
 
-  /** @param check - with `checksum`, a file that matches its stored checksum is not hashed
+  /** @param check - with `checksum`, a large block that matches its stored checksum is not hashed
    * @returns memory that may be pooled */
   get(cid: CID, check: Check = 'hash'): Promise<Uint8Array> {
     return this.#read(cid, check).catch(async (error: unknown) =>
@@ -334,9 +338,10 @@ export class BlockStorage {
       // A disk that takes writes but cannot read them has not repaired anything.
       if (known !== undefined)
         await this.#sound(cid, 'checksum').catch((error: unknown) => {
-          this.#unwritten = cid.multihash
+          this.#failedWrites += 1
           throw error
         })
+      if (known?.packed === false) await this.#files.remove(cid.multihash).catch(ignoreDiskError)
       const wasUnreadable = this.#unreadable.delete(textOf(cid.multihash))
       if (known !== undefined && !wasUnreadable) this.#init.onReplaced?.(cid)
       this.#init.onStored(cid)
@@ -346,10 +351,10 @@ export class BlockStorage {
   /** A writer may delete its own copy next, so a damaged block is replaced instead of being taken for the new one. */
   async #isStoredAs({ multihash }: CID, row: Row, bytes: Uint8Array): Promise<boolean> {
     if (row.bytes !== bytes.byteLength) return false
-    const reading = row.packed ? this.#opened().readSmall(multihash.bytes, row) : this.#files.read(multihash, row.bytes)
+    const reading = row.packed ? this.#opened().readAt(multihash.bytes, row) : this.#files.read(multihash)
     const stored = await reading.catch(() => undefined)
     const isSame = stored != null && Buffer.compare(stored, bytes) === 0
-    if (stored != null && !row.packed) freeBuffer(stored)
+    if (stored != null && isPooled(stored)) freeBuffer(stored)
     return isSame
   }
 
@@ -377,21 +382,13 @@ export class BlockStorage {
 
   /** @returns the block; undefined if it is not here, and null if it is damaged */
   async #sound(cid: CID, check: Check): Promise<Uint8Array | undefined | null> {
-    const { small, row } = await this.#opened().read(cid.multihash.bytes)
-    const bytes = row === undefined ? small : await this.#file(cid.multihash, row)
+    const { bytes: packed, row } = await this.#opened().read(cid.multihash.bytes)
+    const bytes = row === undefined ? packed : await this.#files.read(cid.multihash)
     if (bytes == null) return bytes
-    if (check === 'checksum' && row !== undefined && (await this.#hasChecksum(cid, bytes))) return bytes
-    return (await matches(cid, bytes)) ? bytes : null
-  }
-
-  async #hasChecksum({ multihash }: CID, bytes: Uint8Array): Promise<boolean> {
-    const noted = await this.#opened().index.checksum(multihash.bytes)
-    return noted != null && Buffer.compare(checksumOf(bytes), noted) === 0
-  }
-
-  async #file(multihash: MultihashDigest, row: Row): Promise<Uint8Array | undefined | null> {
     // An oversized block has bypassed `put`, and sending it would hang bitswap. The setting applies only to new blocks.
-    return row.bytes > MAX_BLOCK_BYTES ? null : this.#files.read(multihash, row.bytes)
+    if (bytes.length > MAX_BLOCK_BYTES) return null
+    if (check === 'checksum' && hasOwnChecksum(cid.multihash.bytes, bytes)) return bytes
+    return (await matches(cid, bytes)) ? bytes : null
   }
 
   /**
@@ -420,8 +417,7 @@ export class BlockStorage {
     const { multihash } = cid
     const row = await this.#row(multihash)
     if (row === undefined) return undefined
-    let bytes = await this.#sound(cid, 'hash')
-    if (bytes === null && !row.packed) bytes = await this.#strays.resize(cid, row)
+    const bytes = await this.#sound(cid, 'hash')
     if (bytes != null) return bytes
     // The file may come back with its directory, with its drive or from a copy, and is then indexed again.
     this.#strays.mayAppear ||= !row.packed
@@ -455,6 +451,20 @@ export class BlockStorage {
   /** Must be called only during the block's turn. */
   #row(multihash: MultihashDigest): Promise<Row | undefined> {
     return this.#strays.areNone ? this.#opened().row(multihash.bytes) : this.#strays.adopt(multihash)
+  }
+
+  /** After a failure, the next start goes on. */
+  #migrate(): void {
+    const { signal } = this.#closing
+    const migrate = async (): Promise<void> => {
+      if (signal.aborted) return
+      await this.counted()
+      const { packs, lock } = this.check.keeper
+      const read = (cid: CID) => this.#read(cid, 'hash').catch(() => undefined)
+      const adopt = (multihash: MultihashDigest) => this.#strays.adopt(multihash)
+      await migrateFiles({ path: this.#init.path, files: this.#files, packs, lock, read, adopt }, signal)
+    }
+    this.#migrating = this.#migrating.then(migrate).catch(() => undefined)
   }
 
   /** Gives each file a row; tried again by the next caller when it fails. */

@@ -37,8 +37,8 @@ const PAGE = 256
 const SMALL_STORE_BLOCKS = 2048
 
 /**
- * The blocks of this node. What was put survives a power cut: large blocks are files, synced with
- * their directories, before the index has a row for them; small ones lie in packs or in the index. A
+ * The blocks of this node. What was put survives a power cut: blocks lie in packs, which are synced
+ * before the index has their rows, and the first small ones lie in the index. A
  * block is its multihash, whatever codec a CID gives it. The hash is checked at every `get`.
  * A writer must have checked it too, because `getByChecksum` finds only later damage.
  */
@@ -70,7 +70,7 @@ export class BlockStore implements Blockstore {
    *
    * @returns what is left to check in a large store that shows no sign of a loss
    */
-  async checkIfNew(checkPins: () => Promise<void>): Promise<((signal: AbortSignal) => Promise<void>) | undefined> {
+  async checkIfNew(checkPins: () => Promise<void>): Promise<(() => Promise<void>) | undefined> {
     const shelf = this.#shelf
     const isDue = (await shelf.index.isUnchecked()) || (shelf.isUnsure && shelf.totals.blocks <= SMALL_STORE_BLOCKS)
     if (isDue) {
@@ -80,25 +80,16 @@ export class BlockStore implements Blockstore {
       await shelf.index.setUnchecked(false)
       return void (shelf.isUnsure = false)
     }
-    const measureRest = await shelf.check.measureFiles()
-    this.#isComparing = shelf.isUnsure || measureRest !== undefined
-    if (!this.#isComparing) return undefined
-    return async (signal) => {
-      await measureRest?.(signal)
-      if (shelf.isUnsure) await checkPins()
+    if (!(this.#isComparing = shelf.isUnsure)) return undefined
+    return async () => {
+      await checkPins()
       this.#isComparing = shelf.isUnsure = false
     }
   }
 
-  /** Whether the comparison of the start goes on in the background. Until it ends, only `confirm` vouches for a block. */
+  /** Whether the comparison of the start goes on in the background. Until it ends, a pin's record may not tell of a loss. */
   get isComparing(): boolean {
     return this.#isComparing
-  }
-
-  /** As `has`, but it also looks at the block's file. */
-  async confirm(cid: CID): Promise<boolean> {
-    if (!isIdentity(cid)) await this.#shelf.check.measureFile(cid)
-    return this.has(cid)
   }
 
   /**
@@ -295,7 +286,7 @@ export class BlockStore implements Blockstore {
   }
 
   /**
-   * Returns the space of deleted small blocks to the disk. Only a thorough call throws the errors of the disk.
+   * Returns the space of deleted blocks to the disk. Only a thorough call throws the errors of the disk.
    *
    * @returns false if the disk has prevented some of it
    */

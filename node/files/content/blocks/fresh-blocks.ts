@@ -4,7 +4,7 @@ import { keyOf } from '../../../../protocols/shared/key-of.ts'
 const MAX_BLOCKS = 8192
 const FRESH_MS = 600_000
 
-/** Remembers the files that were just written and synced, which a pin need not read back. */
+/** Remembers the large blocks that were just written and synced, which a pin need not read back. */
 export class FreshBlocks {
   /** The oldest comes first. */
   readonly #blocks = new Map<string, { code: number; bytes: number; atMs: number }>()
@@ -14,7 +14,7 @@ export class FreshBlocks {
     return block?.code === code && performance.now() - block.atMs < FRESH_MS ? block.bytes : undefined
   }
 
-  /** Call this once the file and its row are on disk. */
+  /** Call this once the block is durable. */
   add({ code, multihash }: CID, bytes: number): void {
     const [key, atMs] = [keyOf(multihash.bytes), performance.now()]
     this.#blocks.delete(key)

@@ -2,7 +2,7 @@ import { createHash, timingSafeEqual } from 'node:crypto'
 import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
-import { freeBuffer, isPooled } from '../../../base/host/block-buffers.ts'
+import { fillsPooled, freeBuffer, isPooled } from '../../../base/host/block-buffers.ts'
 
 const SHA256 = 0x12
 /** Hashing a smaller block takes less time than handing it to the thread pool. */
@@ -72,6 +72,15 @@ export async function matches(cid: CID, bytes: Uint8Array): Promise<boolean> {
   return timingSafeEqual(found, digest)
 }
 
+/** Freeing a buffer ends its identity, and so its entry. */
+const knownDigests = new WeakMap<ArrayBufferLike, Uint8Array>()
+
+/** Spares `sha256Of` its work for all that was taken from the pool with a buffer. Nobody may change the bytes afterwards. */
+export function noteDigest(bytes: Uint8Array, digest: Uint8Array): Uint8Array {
+  knownDigests.set(bytes.buffer, digest)
+  return bytes
+}
+
 let isFast: boolean | undefined
 
 /** Takes the best of several tries, because the system may interrupt one. */
@@ -86,6 +95,7 @@ function hashesFast(): boolean {
 
 /** A slow processor hashes a large block in the thread pool, because 1 MiB would hold its event loop for 3 ms or more. */
 export async function sha256Of(bytes: Uint8Array): Promise<Uint8Array> {
+  if (knownDigests.has(bytes.buffer) && fillsPooled(bytes)) return knownDigests.get(bytes.buffer)!
   if (bytes.byteLength < POOLED_FROM_BYTES || (isFast ??= hashesFast())) return sha256(bytes)
   const fixed = isPooled(bytes) ? new Uint8Array(bytes) : (bytes as Uint8Array<ArrayBuffer>)
   // The global one is loaded at its first use; an import would load it with every node. It copies the bytes at once.

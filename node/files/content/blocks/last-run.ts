@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
-import type { BlockFiles } from './block-files.ts'
 import type { BlockIndex } from './block-index.ts'
+import type { OldFiles } from './old-files.ts'
 
 const KEY = 'run'
 
@@ -16,7 +16,7 @@ export type Witness = Pick<Sublevel, 'get' | 'put'>
  */
 export async function compareWithLastRun(
   index: BlockIndex,
-  files: BlockFiles,
+  files: OldFiles,
   witness: Witness | undefined,
 ): Promise<'same' | 'changed' | 'unknown'> {
   const { name = '', directories } = await index.lastRun()

@@ -1,13 +1,16 @@
-import { closeSync, existsSync, openSync, readSync, statSync, type Stats } from 'node:fs'
-import { open, readdir, rm, type FileHandle } from 'node:fs/promises'
+import { closeSync, constants, existsSync, openSync, readSync, statSync, type Stats } from 'node:fs'
+import { mkdir, open, readdir, readFile, rm, writeFile, type FileHandle } from 'node:fs/promises'
 import { join, sep } from 'node:path'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
+import { PAGE_BYTES, takeBuffer } from '../../../base/host/block-buffers.ts'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { InlineReads } from '../../../base/storage/inline-reads.ts'
 import { isMissing, storageError } from '../../../base/storage/storage-error.ts'
-import { makeDirectory } from './block-files.ts'
-import { syncFailed } from './file-io.ts'
 import { INDEX_DIRECTORY, type Stamp } from './block-index.ts'
+import { inPages, isLarge, LARGE_FROM_BYTES } from './large-records.ts'
 import type { Range } from './pack-format.ts'
+import type { PageCache } from './page-cache.ts'
+import { syncFailed } from './refusals.ts'
 import type { Place } from './row.ts'
 
 /** Reads in the thread pool share open files, which saves each of them two trips. */
@@ -20,17 +23,19 @@ const SECTOR_BYTES = 4096
 /** A bad sector can take seconds, so the rest of a pack counts as unreadable after this many. */
 const MAX_BAD_SECTORS = 16
 
-/** The files in `packs`. Only `read` turns the system's errors into ours. */
+/** The files in `packs`. Only the reads of a range and `probe` turn the system's errors into ours. */
 export class PackFiles {
   readonly directory: string
+  readonly cache: PageCache
   readonly #store: string
-  readonly #readers = new Map<number, Promise<FileHandle>>()
+  readonly #readers = { cached: new Map<number, Promise<FileHandle>>(), direct: new Map<number, Promise<FileHandle>>() }
   readonly #inline = new InlineReads(undefined, INLINE_MS)
   /** The pack that was last read on the event loop. */
   #last: { pack: number; descriptor: number } | undefined
   #timer: NodeJS.Timeout | undefined
 
-  constructor(store: string) {
+  constructor(store: string, cache: PageCache) {
+    this.cache = cache
     this.#store = store
     this.directory = join(store, 'packs')
   }
@@ -56,32 +61,59 @@ export class PackFiles {
 
   /** Resolves when the name of the new pack is durable. */
   async create(pack: number): Promise<FileHandle> {
-    // Without the index, the drive may be unmounted.
-    if (existsSync(join(this.#store, INDEX_DIRECTORY))) await makeDirectory(this.directory)
+    await this.#makeDirectory()
     await (await open(this.#locate(pack), 'wx', 0o600)).close()
     await Promise.all([this.directory, this.#store].map(syncDirectory)).catch(syncFailed)
     return open(this.#locate(pack), 'r+')
   }
 
-  /** @returns null if the pack is missing or ends too early */
-  async read({ pack, offset }: Place, length: number): Promise<Uint8Array | null> {
-    const bytes = Buffer.allocUnsafeSlow(length)
+  openDirect(pack: number): Promise<FileHandle> {
+    return open(this.#locate(pack), constants.O_WRONLY | constants.O_DIRECT)
+  }
+
+  /** Writes a file beside the packs, reads it and removes it. */
+  async probe(): Promise<void> {
+    const file = join(this.directory, '.probe.tmp')
     try {
+      await this.#makeDirectory()
+      await writeFile(file, new Uint8Array(LARGE_FROM_BYTES), { mode: 0o600, flush: true })
+      await readFile(file)
+    } catch (cause) {
+      throw storageError(cause, this.directory, 'content.path')
+    } finally {
+      await rm(file, { force: true }).catch(() => undefined)
+    }
+  }
+
+  /** @returns null if the pack is missing or ends too early */
+  read({ pack, offset }: Place, length: number): Promise<Uint8Array | null> {
+    const bytes = Buffer.allocUnsafeSlow(length)
+    return this.#reading(pack, async () => {
       for (let at = 0; at < length;) {
-        this.#timer ??= setTimeout(() => void this.closeReaders(), READERS_MS).unref()
-        const count = await this.#inline.run(
-          () => readSync(this.#openNow(pack), bytes, at, length - at, offset + at),
-          async () => (await (await this.#openReader(pack)).read(bytes, at, length - at, offset + at)).bytesRead,
-        )
+        const inPool = async () =>
+          (await (await this.#openReader(pack)).read(bytes, at, length - at, offset + at)).bytesRead
+        const inline = () => readSync(this.#openNow(pack), bytes, at, length - at, offset + at)
+        const count = await (isLarge(length) ? inPool() : this.#inline.run(inline, inPool))
         if (count === 0) return null
         at += count
       }
       return bytes
-    } catch (cause) {
-      await this.#closeReader(pack)
-      if (isMissing(cause)) return null
-      throw storageError(cause, this.#locate(pack), 'content.path')
+    })
+  }
+
+  /** As `read`, for a block that begins at a page. @returns pooled memory, with the header page before the block */
+  readLarge({ pack, offset }: Place, length: number, name: string): Promise<Uint8Array | null> {
+    const [record, start] = [takeBuffer(PAGE_BYTES + inPages(length)), offset - PAGE_BYTES]
+    const read = async (isDirect: boolean): Promise<Uint8Array | null> => {
+      for (let at = 0; at < PAGE_BYTES + length;) {
+        const handle = await this.#openReader(pack, isDirect && at === 0 ? 'direct' : 'cached')
+        const { bytesRead } = await handle.read(record, at, record.length - at, start + at)
+        if (bytesRead === 0) return null
+        at += bytesRead
+      }
+      return record.subarray(PAGE_BYTES, PAGE_BYTES + length)
     }
+    return this.#reading(pack, () => this.cache.access({ kind: 'read', names: [name], bytes: length }, read))
   }
 
   /** Reads a pack, with zeros in place of what cannot be read. */
@@ -125,7 +157,26 @@ export class PackFiles {
   async closeReaders(): Promise<void> {
     this.#timer = void clearTimeout(this.#timer)
     this.#closeLast()
-    await Promise.all([...this.#readers.keys()].map((pack) => this.#closeReader(pack)))
+    const packs = Object.values(this.#readers).flatMap((readers) => [...readers.keys()])
+    await Promise.all(packs.map((pack) => this.#closeReader(pack)))
+  }
+
+  async #reading(pack: number, read: () => Promise<Uint8Array | null>): Promise<Uint8Array | null> {
+    try {
+      return await read()
+    } catch (cause) {
+      await this.#closeReader(pack)
+      if (isMissing(cause)) return null
+      throw storageError(cause, this.#locate(pack), 'content.path')
+    } finally {
+      this.#timer ??= setTimeout(() => void this.closeReaders(), READERS_MS).unref()
+    }
+  }
+
+  /** Without the index, the drive may be unmounted. A recursive `mkdir` would report a read-only or full disk as ENOENT. */
+  async #makeDirectory(): Promise<void> {
+    if (!existsSync(join(this.#store, INDEX_DIRECTORY))) return
+    await mkdir(this.directory, { mode: 0o700 }).catch((error) => codeOf(error) === 'EEXIST' || Promise.reject(error))
   }
 
   #openNow(pack: number): number {
@@ -142,19 +193,22 @@ export class PackFiles {
     this.#last = undefined
   }
 
-  #openReader(pack: number): Promise<FileHandle> {
-    const reader = this.#readers.get(pack) ?? open(this.#locate(pack), 'r')
-    this.#readers.set(pack, reader)
-    if (this.#readers.size > MAX_READERS) void this.#closeReader(this.#readers.keys().next().value!)
+  #openReader(pack: number, way: 'cached' | 'direct' = 'cached'): Promise<FileHandle> {
+    const [readers, flags] = [this.#readers[way], way === 'direct' ? constants.O_RDONLY | constants.O_DIRECT : 'r']
+    const reader = readers.getOrInsertComputed(pack, () => open(this.#locate(pack), flags))
+    if (readers.size > MAX_READERS) void this.#closeReader(readers.keys().next().value!)
     return reader
   }
 
   /** Whoever awaits the handle already starts its read first, and `close` waits for that read. */
   async #closeReader(pack: number): Promise<void> {
     this.#closeLast()
-    const reader = this.#readers.get(pack)
-    this.#readers.delete(pack)
-    await reader?.then((handle) => handle.close()).catch(() => undefined)
+    const closing = Object.values(this.#readers).map(async (readers) => {
+      const reader = readers.get(pack)
+      readers.delete(pack)
+      await reader?.then((handle) => handle.close()).catch(() => undefined)
+    })
+    await Promise.all(closing)
   }
 
   #locate(pack: number): string {

@@ -1,7 +1,9 @@
 import type { CID } from 'multiformats/cid'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { PackEntry, Stamp } from './block-index.ts'
-import { findGaps, findRecords, type PackRecord } from './pack-format.ts'
+import { isPaged } from './large-records.ts'
+import { findGaps, findRecords, type PackRecord, type RecordHead } from './pack-format.ts'
+import { scanHeaders } from './pack-scan.ts'
 import { weigh, type Packs } from './packs.ts'
 import { isSamePlace, type Row } from './row.ts'
 
@@ -33,8 +35,8 @@ export async function reviewPacks(keeper: PackKeeper, chosen: readonly number[],
   }
   const lacking = new Set(reviews.filter(({ isLacking }) => isLacking).map(({ pack }) => pack))
   if (lacking.size > 0) await keeper.findLosses(lacking, signal)
-  for (const { pack, isLacking, fields } of reviews) {
-    const dead = Math.max(0, (fields.stamp[0] ?? 0) - packs.entries.get(pack)!.live)
+  for (const { pack, isLacking, paddingBytes, fields } of reviews) {
+    const dead = Math.max(0, (fields.stamp[0] ?? 0) - paddingBytes - packs.entries.get(pack)!.live)
     const erased = Math.min(fields.erased, dead)
     await packs.settle(pack, { ...fields, dead, erased, ...(isLacking && { hasLost: true }) })
   }
@@ -44,6 +46,7 @@ interface Review {
   pack: number
   /** The index counts blocks that were not found. */
   isLacking: boolean
+  paddingBytes: number
   fields: Pick<PackEntry, 'unread' | 'erased'> & { stamp: Stamp }
 }
 
@@ -51,6 +54,10 @@ async function reviewPack(keeper: PackKeeper, pack: number): Promise<Review> {
   const { packs } = keeper
   const entry = (await packs.settle(pack, { indexed: undefined }))!
   const [stamp, hasChanged] = [packs.files.stamp(pack), packs.hasChanged(pack)]
+  // A store that was copied has new times throughout. Reads and the scrub find damage inside a large block.
+  const heads = entry.hasLost || entry.unread.length > 0 ? undefined : (await scanHeaders(packs.files, pack))?.records
+  if (heads && weighAll(heads) === entry.live && (await selectLive(packs, heads)).length === heads.length)
+    return { pack, isLacking: false, paddingBytes: paddingOf(heads), fields: { stamp, unread: [], erased: 0 } }
   const { file, isWhole } = await packs.files.readAll(pack)
   const records = await findRecords(pack, file, [0, file.length])
   // Otherwise the index has seen all these records, so one without a row was deleted.
@@ -58,10 +65,11 @@ async function reviewPack(keeper: PackKeeper, pack: number): Promise<Review> {
   await takeBack(keeper, records, mayBeNew && hasChanged)
   // A deletion in between can only make the pack look lacking, which costs a needless search.
   const counted = packs.entries.get(pack)!.live
-  const isLacking = weighAll(await selectLive(packs, records)) !== counted
+  const live = await selectLive(packs, records)
+  const [isLacking, paddingBytes] = [weighAll(live) !== counted, paddingOf(live)]
   const sound = records.map(({ range }) => range)
   const unread = isWhole ? [] : findGaps([0, file.length], sound)
-  return { pack, isLacking, fields: { stamp, unread, erased: hasChanged ? 0 : entry.erased } }
+  return { pack, isLacking, paddingBytes, fields: { stamp, unread, erased: hasChanged ? 0 : entry.erased } }
 }
 
 /**
@@ -96,11 +104,16 @@ export async function takeBack(keeper: PackKeeper, records: PackRecord[], takesU
   }
 }
 
-export async function selectLive(packs: Packs, records: readonly PackRecord[]): Promise<PackRecord[]> {
+export async function selectLive<Head extends RecordHead>(packs: Packs, records: readonly Head[]): Promise<Head[]> {
   const rows = await Promise.all(records.map(({ cid }) => packs.row(cid.multihash.bytes)))
   return records.filter(({ place }, at) => isSamePlace(rows[at]?.place, place))
 }
 
-export function weighAll(records: readonly PackRecord[]): number {
-  return records.reduce((sum, { bytes }) => sum + weigh(bytes.length), 0)
+export function weighAll(records: readonly RecordHead[]): number {
+  return records.reduce((sum, { size }) => sum + weigh(size), 0)
+}
+
+function paddingOf(records: readonly RecordHead[]): number {
+  const paged = records.filter(({ place, size }) => isPaged(place, size))
+  return paged.reduce((sum, { range: [from, to] }) => sum + to - from, 0) - weighAll(paged)
 }

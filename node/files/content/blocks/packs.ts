@@ -1,44 +1,35 @@
 import { existsSync } from 'node:fs'
-import type { FileHandle } from 'node:fs/promises'
-import * as raw from 'multiformats/codecs/raw'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
-import { syncFailed } from './file-io.ts'
 import { counted, type BlockIndex, type Change, type PackEntry, type Totals } from './block-index.ts'
-import { PackFiles, writeAt } from './pack-files.ts'
-import { encodeHeader, findGaps, findRecords, type Range } from './pack-format.ts'
+import { isLarge, isPaged } from './large-records.ts'
+import { OpenPack, type PackKind } from './open-pack.ts'
+import type { PackFiles } from './pack-files.ts'
+import type { Range } from './pack-format.ts'
+import { scanHeaders, scanPack } from './pack-scan.ts'
+import { PackWriter, type PackLedger } from './pack-writer.ts'
 import { ignoreDiskError } from './refusals.ts'
 import { isSamePlace, type Row } from './row.ts'
 
 /** The index holds this much of small blocks cheaply. */
 const PACKS_FROM_BYTES = 8_388_608
-/** A pack is sealed when it reaches one of these. */
-const FULL = { bytes: 8_388_608, records: 8192 }
 const MAX_PENDING_ROWS = 1024
 /** Packs are numbered by the tenths of a second since 2026, as long as a name of ten digits has room for that. */
 const NUMBERS = { fromMs: Date.UTC(2026, 0), stepMs: 100, highest: 9e9 }
+/** No more packs than these can have been open at a crash. */
+const MAX_OPEN_PACKS = 4
 const NOTHING: Totals = { bytes: 0, blocks: 0 }
 
-/** A block counts with a usual header, so that an empty one keeps its pack too. */
+/** A block counts with a usual header, so that an empty one keeps its pack too. Padding counts neither as live nor as dead. */
 export const weigh = (blockBytes: number): number => blockBytes + 48
 
 interface Job extends PromiseWithResolvers<void> {
   changes: readonly Change[]
-  onAccepted: (() => void) | undefined
-}
-
-interface OpenPack {
-  pack: number
-  handle: FileHandle
-  inode: number | undefined
-  bytes: number
-  syncedBytes: number
-  records: number
 }
 
 /**
- * Stands before the index, and appends small blocks to packs, where LevelDB's compactions do not rewrite them.
+ * Stands before the index, and appends blocks to packs, where LevelDB's compactions do not rewrite them.
  *
  * - A put syncs only the open pack. Its row waits in memory, and after a crash it is read again from the pack.
  * - Rows reach the index after their pack is synced, in one synced batch with the entries of their packs.
@@ -52,21 +43,30 @@ export class Packs {
   readonly index: BlockIndex
   readonly #now: () => number
   readonly #turn = new Semaphore(1)
+  readonly #creating = new Semaphore(1)
   readonly #jobs: Job[] = []
+  readonly #writers: Record<PackKind, PackWriter>
+  readonly #unsealed = new Map<number, OpenPack>()
   readonly #pending = new Map<string, Change>()
   readonly #changedPacks = new Set<number>()
   #pendingTotals = NOTHING
   #areUsed = false
-  #open: OpenPack | undefined
   #lastPack = 0
   /** The last batch has failed, and may or may not be in the index. */
   #isInDoubt = false
-  #failedSync: unknown
 
-  constructor(path: string, index: BlockIndex, now = () => 0) {
+  constructor(files: PackFiles, index: BlockIndex, now = () => 0) {
     this.#now = now
-    this.files = new PackFiles(path)
+    this.files = files
     this.index = index
+    const ledger: PackLedger = {
+      create: (kind) => this.#create(kind),
+      catchUp: () =>
+        this.#pending.size >= MAX_PENDING_ROWS || this.#isInDoubt ? this.#turn.run(() => this.#flush()) : undefined,
+      accept: (...batch) => this.#turn.run(async () => this.#accept(...batch)),
+      seal: (open) => (open.sealed ??= this.#seal(open)),
+    }
+    this.#writers = { small: new PackWriter('small', ledger), large: new PackWriter('large', ledger) }
   }
 
   /** Indexes the end of the pack that was open at a crash, and all packs if the index is new. */
@@ -75,8 +75,9 @@ export class Packs {
     if (this.entries.size === 0 && !existsSync(this.files.directory)) return
     try {
       await this.#begin()
-      const packs = new Set([...this.entries.keys(), ...(await this.files.list())])
-      for (const pack of [...packs].sort((a, b) => a - b)) await this.#replay((this.#lastPack = pack))
+      const packs = [...new Set([...this.entries.keys(), ...(await this.files.list())])].sort((a, b) => a - b)
+      for (const [at, pack] of packs.entries())
+        await this.#replay((this.#lastPack = pack), at >= packs.length - MAX_OPEN_PACKS)
       await this.#flush().catch(ignoreDiskError)
     } catch (error) {
       throw this.#explain(error)
@@ -85,8 +86,10 @@ export class Packs {
 
   /** The next start makes up for a failure here. */
   async close(): Promise<void> {
-    await this.settle(this.#open?.pack).catch(() => undefined)
-    await this.#open?.handle.close().catch(() => undefined)
+    await Promise.all(Object.values(this.#writers).map((writer) => writer.idle()))
+    await Promise.allSettled(this.#unsealed.values().map((open) => (open.sealed ??= this.#seal(open))))
+    await this.#turn.run(() => this.#flush()).catch(() => undefined)
+    await Promise.allSettled(this.#unsealed.values().map((open) => open.close()))
     await this.files.closeReaders()
   }
 
@@ -99,13 +102,13 @@ export class Packs {
     const listed = await this.files.list()
     if (!this.#areUsed && listed.length > 0) await this.#turn.run(() => this.#begin())
     const packs = this.areUsed ? new Set([...this.entries.keys(), ...listed]) : []
-    // The open pack grows during a turn.
-    return this.#turn.run(async () => [...packs].filter((pack) => this.hasChanged(pack)))
+    // A pack that is being made has no entry yet.
+    return this.#creating.run(async () => [...packs].filter((pack) => this.hasChanged(pack)))
   }
 
   /** A copy keeps the time of modification, so the return of a damaged pack shows only in the time of change. */
   hasChanged(pack: number): boolean {
-    if (pack === this.#open?.pack) return !this.#isIntact(this.#open)
+    if (this.#unsealed.has(pack)) return !this.#unsealed.get(pack)!.isIntact
     const [entry, now] = [this.entries.get(pack), this.files.stamp(pack)]
     return (entry?.hasLost ? [0, 1, 2] : [0, 1]).some((at) => entry?.stamp?.[at] !== now[at])
   }
@@ -124,16 +127,18 @@ export class Packs {
     return this.#pending.get(keyOf(key))?.row ?? (await this.index.row(key))
   }
 
-  /** Reads a block with as few lookups as possible. @returns the bytes of a small one (null if damaged), or else the row */
-  async read(key: Uint8Array): Promise<{ small?: Uint8Array | null; row?: Row | undefined }> {
+  /** Reads a block with as few lookups as possible. @returns its bytes (null if damaged), or the row of a file */
+  async read(key: Uint8Array): Promise<{ bytes?: Uint8Array | null; row?: Row | undefined }> {
     const small = this.#areUsed ? undefined : await this.index.packed(key)
-    if (small != null) return { small }
+    if (small != null) return { bytes: small }
     const row = await this.row(key)
-    return row?.packed === true ? { small: (await this.readSmall(key, row)) ?? null } : { row }
+    return row?.packed === true ? { bytes: (await this.readAt(key, row)) ?? null } : { row }
   }
 
-  readSmall(key: Uint8Array, { place, bytes }: Row): Promise<Uint8Array | undefined | null> {
-    return place === undefined ? this.index.packed(key) : this.files.read(place, bytes)
+  /** @returns memory that may be pooled */
+  readAt(key: Uint8Array, { place, bytes }: Row): Promise<Uint8Array | undefined | null> {
+    if (place === undefined) return this.index.packed(key)
+    return isPaged(place, bytes) ? this.files.readLarge(place, bytes, keyOf(key)) : this.files.read(place, bytes)
   }
 
   /** As that of the index. It writes nothing, because a collection must list a full disk. */
@@ -154,18 +159,21 @@ export class Packs {
    */
   commit(changes: readonly Change[], onAccepted?: () => void): Promise<void> {
     if (!this.#concernsPacks(changes)) return this.index.commit(changes, { onAccepted })
-    const job = { changes, onAccepted, ...Promise.withResolvers<void>() }
-    if (this.#jobs.push(job) === 1) void this.#turn.run(() => this.#runJobs(this.#jobs.splice(0)))
-    return job.promise
+    const bytes = changes[0]?.bytes
+    const done = bytes
+      ? this.#writers[isLarge(bytes.length) ? 'large' : 'small'].put(changes[0]!, onAccepted)
+      : this.#queue(changes)
+    return done.catch((error: unknown) => Promise.reject(this.#explain(error)))
   }
 
   /** Seals a pack and brings the index up to date. @returns the entry of the pack as it is on the disk */
-  settle(pack: number | undefined, fields?: Partial<PackEntry>): Promise<PackEntry | undefined> {
+  async settle(pack: number, fields?: Partial<PackEntry>): Promise<PackEntry | undefined> {
+    const open = this.#unsealed.get(pack)
+    if (open !== undefined) await (open.sealed ??= this.#seal(open))
     return this.#turn.run(async () => {
-      if (pack === this.#open?.pack) await this.#seal()
-      if (fields !== undefined) Object.assign(this.#edit(pack!), fields)
+      if (fields !== undefined) Object.assign(this.#edit(pack), fields)
       await this.#flush()
-      return structuredClone(this.entries.get(pack!))
+      return structuredClone(this.entries.get(pack))
     })
   }
 
@@ -186,8 +194,7 @@ export class Packs {
     const isPut = changes[0]?.bytes !== undefined
     if (this.#areUsed)
       return isPut || changes.length === 0 || changes.some(({ row, before }) => row?.place ?? before?.place)
-    const isDue = (this.index.totals.innerBytes ?? 0) >= PACKS_FROM_BYTES
-    return isPut && isDue
+    return isPut && (isLarge(changes[0]!.bytes!.length) || (this.index.totals.innerBytes ?? 0) >= PACKS_FROM_BYTES)
   }
 
   async #begin(): Promise<void> {
@@ -195,101 +202,58 @@ export class Packs {
     this.#areUsed = true
   }
 
-  /** Deletions do not share the fate of puts, because they must work on a disk that takes no more blocks. */
-  async #runJobs(jobs: Job[]): Promise<void> {
-    const { puts = [], others = [] } = Object.groupBy(jobs, ({ changes }) => (changes[0]?.bytes ? 'puts' : 'others'))
-    try {
-      while (puts.length > 0) for (const job of puts.splice(0, await this.#append(puts))) job.resolve()
-    } catch (error) {
-      for (const job of puts) job.reject(this.#explain(error))
-    }
-    try {
-      const changes = others.flatMap((job) => job.changes)
-      if (others.length > 0) await (changes.length > 0 ? this.#flush(changes) : this.#sync())
-      for (const job of others) job.resolve()
-    } catch (error) {
-      for (const job of others) job.reject(this.#explain(error))
-    }
+  /** Deletions do not wait for puts, and they work on a disk that takes no more blocks. */
+  #queue(changes: readonly Change[]): Promise<void> {
+    const job = { changes, ...Promise.withResolvers<void>() }
+    if (this.#jobs.push(job) === 1)
+      void this.#turn.run(async () => {
+        const jobs = this.#jobs.splice(0)
+        const all = jobs.flatMap((one) => one.changes)
+        const done = all.length > 0 ? this.#flush(all) : this.#sync()
+        await Promise.all(jobs.map(({ resolve, reject }) => done.then(resolve, reject)))
+      })
+    return job.promise
   }
 
-  /** Writes the first puts that fit into one pack. @returns their number */
-  async #append(puts: readonly Job[]): Promise<number> {
-    const open = await this.#prepare()
-    const [parts, placed] = [[] as Uint8Array[], [] as Change[]]
-    let [offset, mustSync] = [open.bytes, false]
-    for (const { changes } of puts) {
-      if (offset >= FULL.bytes || open.records + placed.length >= FULL.records) break
-      const { key, row, before, bytes, isDeferred } = changes[0]!
-      const header = encodeHeader(row!.codecs[0] ?? raw.code, key, bytes!.length, { pack: open.pack, offset })
-      const place = { pack: open.pack, offset: offset + header.length }
-      parts.push(header, bytes!)
-      // The key may be a view of a large message, which must not stay in memory.
-      placed.push({ key: new Uint8Array(key), before, row: { ...row!, place } })
-      offset = place.offset + bytes!.length
-      mustSync ||= isDeferred !== true
-    }
-    await writeAt(open.handle, Buffer.concat(parts), open.bytes)
-    open.bytes = offset
-    open.records += placed.length
-    if (mustSync) await this.#sync()
-    this.#edit(open.pack).indexed = offset
-    for (const [at, change] of placed.entries()) {
-      puts[at]!.onAccepted?.()
-      this.#stage(change)
-    }
-    return placed.length
-  }
-
-  /** Begins a new pack if the open one is full, has gone, or ends in a failed write. */
-  async #prepare(): Promise<OpenPack> {
-    if (this.#failedSync !== undefined) throw this.#failedSync
-    let open = this.#open
-    if (!open || open.bytes >= FULL.bytes || open.records >= FULL.records || !this.#isIntact(open)) {
+  async #create(kind: PackKind): Promise<OpenPack> {
+    const open = await this.#creating.run(async () => {
       await this.#begin()
-      await this.#seal()
       const byTime = Math.min(Math.floor((this.#now() - NUMBERS.fromMs) / NUMBERS.stepMs), NUMBERS.highest)
       let pack = Math.max(this.#lastPack + 1, byTime)
       while (this.entries.has(pack) || this.files.stat(pack) !== undefined) pack += 1
       const handle = await this.files.create((this.#lastPack = pack))
-      open = this.#open = { pack, handle, inode: this.files.stat(pack)?.ino, bytes: 0, syncedBytes: 0, records: 0 }
-      this.#edit(pack)
-    }
-    // The index learns of a pack before its first block, so that a start misses a pack that has gone.
-    if (open.bytes === 0 || this.#pending.size >= MAX_PENDING_ROWS || this.#isInDoubt) await this.#flush()
+      return this.#unsealed.getOrInsert(pack, new OpenPack(this.files, pack, handle, kind))
+    })
+    // If this fails, the index is in doubt, and the pack's first write tries again.
+    await this.#turn.run(() => (this.#edit(open.pack), this.#flush())).catch(ignoreDiskError)
     return open
   }
 
-  #isIntact({ pack, inode, bytes }: OpenPack): boolean {
-    const stats = this.files.stat(pack)
-    return stats?.size === bytes && stats.ino === inode
-  }
-
-  async #seal(): Promise<void> {
-    const open = this.#open
-    if (open === undefined) return
-    await this.#sync()
-    const [entry, stats] = [this.#edit(open.pack), this.files.stat(open.pack)]
-    entry.dead += Math.max(0, (stats?.size ?? 0) - open.bytes)
-    // No file has a stamp without a time, so a pack that was cut, replaced or perhaps mended in place is reviewed.
-    const isOwn = stats !== undefined && stats.ino === open.inode && stats.size >= open.bytes && !entry.hasLost
-    entry.stamp = isOwn ? this.files.stamp(open.pack) : [open.bytes]
-    entry.indexed = this.#open = undefined
-    await open.handle.close()
-  }
-
-  async #sync(): Promise<void> {
-    if (this.#failedSync !== undefined) throw this.#failedSync
-    const open = this.#open
-    if (open === undefined || open.syncedBytes === open.bytes) return
-    try {
-      await open.handle.datasync().catch(syncFailed)
-      open.syncedBytes = open.bytes
-    } catch (error) {
-      this.#failedSync = error
-      // The next start would read these blocks from the kernel's cache, although the disk may lack them.
-      await open.handle.truncate(open.syncedBytes).catch(() => undefined)
-      throw error
+  #accept(open: OpenPack, end: number, placed: readonly Change[], onAccepted: (at: number) => void): void {
+    this.#edit(open.pack).indexed = open.acceptedBytes = end
+    for (const [at, change] of placed.entries()) {
+      onAccepted(at)
+      this.#stage(change)
     }
+  }
+
+  async #seal(open: OpenPack): Promise<void> {
+    await open.settled
+    await open.sync(open.bytes)
+    await this.#turn.run(async () => {
+      const [entry, size] = [this.#edit(open.pack), open.ownSize]
+      entry.dead += (size ?? open.bytes) - open.bytes
+      // No file has a stamp without a time, so a pack that was cut, replaced or perhaps mended in place is reviewed.
+      entry.stamp = size !== undefined && !entry.hasLost ? this.files.stamp(open.pack) : [open.bytes]
+      entry.indexed = undefined
+      this.#unsealed.delete(open.pack)
+    })
+    await open.close()
+  }
+
+  /** Syncs the deferred blocks. It fails for good once a sync has failed. */
+  async #sync(): Promise<void> {
+    await Promise.all(this.#unsealed.values().map((open) => open.sync(open.acceptedBytes)))
   }
 
   #stage(change: Change): void {
@@ -342,7 +306,8 @@ export class Packs {
     this.#changedPacks.clear()
   }
 
-  async #replay(pack: number): Promise<void> {
+  /** @param mayBeTorn - whether the blocks must be hashed even if a new index finds all their headers */
+  async #replay(pack: number, mayBeTorn: boolean): Promise<void> {
     const known = this.entries.get(pack)
     if (known !== undefined && known.indexed === undefined && known.stamp === undefined) {
       // An earlier release has sealed it, and has recorded only the weight of its records.
@@ -351,25 +316,23 @@ export class Packs {
     }
     if (known !== undefined && known.indexed === undefined && known.unread.length === 0) return
     const [entry, stamp] = [this.#edit(pack), this.files.stamp(pack)]
-    const { file, isWhole } = await this.files.readAll(pack)
     const ranges: Range[] = entry.indexed === undefined ? entry.unread : [[entry.indexed, Number.MAX_SAFE_INTEGER]]
-    const records = (await Promise.all(ranges.map((range) => findRecords(pack, file, range)))).flat()
+    const headers = known === undefined && !mayBeTorn ? await scanHeaders(this.files, pack) : undefined
+    const { records, gaps, length, isWhole } = headers ?? (await scanPack(this.files, pack, ranges))
     // After a kill, they may be only in the kernel's cache.
     if (records.length > 0) await this.files.settle(pack)
-    for (const { cid, bytes, place } of records) {
+    for (const { cid, size, place } of records) {
       const [key, before] = [cid.multihash.bytes, await this.row(cid.multihash.bytes)]
-      const row = { bytes: bytes.length, packed: true, codecs: before?.codecs ?? [cid.code], place }
+      const row = { bytes: size, packed: true, codecs: before?.codecs ?? [cid.code], place }
       // A later copy has replaced a damaged one, or was moved here.
       if (!isSamePlace(before?.place, place)) this.#stage({ key, row, before })
       // A review keeps the rows of what it could not read, and their count.
-      else if (entry.indexed !== undefined) entry.live += weigh(bytes.length)
+      else if (entry.indexed !== undefined) entry.live += weigh(size)
     }
-    const found = records.map(({ range }) => range)
-    const gaps = ranges.flatMap((range) => findGaps(range, found))
-    const lostBytes = gaps.reduce((sum, gap) => sum + file.subarray(...gap).length, 0)
+    const lostBytes = gaps.reduce((sum, [from, to]) => sum + Math.max(0, Math.min(to, length) - from), 0)
     // A torn write looks like damage to an acknowledged one, so the pins are compared with the store.
     if (entry.indexed !== undefined && (lostBytes > 0 || !isWhole)) await this.index.setUnchecked(true)
-    if (entry.indexed !== undefined) entry.stamp = isWhole && file.length >= entry.indexed ? stamp : [entry.indexed]
+    if (entry.indexed !== undefined) entry.stamp = isWhole && length >= entry.indexed ? stamp : [entry.indexed]
     Object.assign(
       entry,
       { indexed: undefined },

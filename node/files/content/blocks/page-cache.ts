@@ -1,18 +1,19 @@
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { hasDirectIo, type DiskWork } from '../../../base/system/direct-io.ts'
 
-/** A smaller file would wait longer for the disk than the cache costs it. */
+/** A smaller call would wait longer for the disk than the cache costs it. */
 const DIRECT_FROM_BYTES = 262_144
 /** Blocks form a stream once this many bytes have passed without such a pause. */
 const STREAM = { bytes: 8 * 1_048_576, pauseMs: 1000 }
 /** A disk is slow if it stays below this speed over so many direct calls. It is tried again after a while. */
 const SPEED = { calls: 32, bytesPerMs: 100_000, retryMs: 60_000 }
-/** The files that were read last, about as many as a page cache can hold. */
-const MAX_KNOWN_FILES = 8192
+/** The blocks that were read last, about as many as a page cache can hold. */
+const MAX_KNOWN_BLOCKS = 8192
 
 interface Access {
   kind: 'read' | 'write'
-  name: string
+  /** The blocks that the call moves. */
+  names: readonly string[]
   bytes: number
 }
 
@@ -52,16 +53,16 @@ export class PageCache {
     }
   }
 
-  #isBypassed({ kind, name, bytes }: Access): boolean {
+  #isBypassed({ kind, names, bytes }: Access): boolean {
     if (this.#directFromMs === Infinity || bytes < DIRECT_FROM_BYTES) return false
     const atMs = this.#now()
     this.#stream = { bytes: bytes + (atMs - this.#stream.atMs < STREAM.pauseMs ? this.#stream.bytes : 0), atMs }
     if (this.#stream.bytes === bytes) this.#measuring = undefined
-    const isKnown = this.#known.delete(name)
+    const isKnown = names.filter((name) => this.#known.delete(name)).length > 0
     const isDirect = !isKnown && this.#stream.bytes > STREAM.bytes && atMs >= this.#directFromMs
     // A block that was written directly is not cached, and its first read is no repetition.
-    if (kind === 'read' || !isDirect) this.#known.add(name)
-    if (this.#known.size > MAX_KNOWN_FILES) this.#known.delete(this.#known.values().next().value!)
+    if (kind === 'read' || !isDirect) for (const name of names) this.#known.add(name)
+    while (this.#known.size > MAX_KNOWN_BLOCKS) this.#known.delete(this.#known.values().next().value!)
     return isDirect
   }
 

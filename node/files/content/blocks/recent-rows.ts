@@ -4,7 +4,7 @@ const MAX_ROWS = 1024
 
 /**
  * Caches the rows of packed blocks that were just made durable, so that putting such a block again, as a pin does,
- * needs no database read. Blocks in files are not cached, because somebody may delete a file by hand.
+ * needs no database read.
  */
 export class RecentRows {
   readonly #rows = new Map<string, Row>()

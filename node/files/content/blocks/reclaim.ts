@@ -2,8 +2,9 @@ import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { roomFor, spaceAt } from '../../../base/storage/disk-room.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
 import type { PackEntry } from './block-index.ts'
-import { findGaps, findRecords, type PackRecord } from './pack-format.ts'
+import { areZeros, findGaps, findRecords, type PackRecord, type RecordHead } from './pack-format.ts'
 import { selectLive, takeBack, weighAll, type PackKeeper } from './pack-review.ts'
+import { scanHeaders } from './pack-scan.ts'
 import type { Packs } from './packs.ts'
 import { isSamePlace } from './row.ts'
 
@@ -58,10 +59,15 @@ async function reclaimPack(
   await packs.settle(pack)
   // Somebody may be copying it back, and its next review comes first.
   if (packs.hasChanged(pack)) return
+  const isWanted = async ({ cid }: RecordHead): Promise<boolean> =>
+    (await packs.row(cid.multihash.bytes)) !== undefined || keeper.isPinned(cid)
+  const headers = packs.entries.get(pack)?.live === 0 ? await scanHeaders(packs.files, pack) : undefined
+  const isGarbage = headers !== undefined && !(await Promise.all(headers.records.map(isWanted))).includes(true)
+  if (isGarbage && (await packs.removeIfEmpty(pack))) return onFreed?.(headers.length)
   const { file, isWhole } = await packs.files.readAll(pack)
   const garbage = new Set<PackRecord>()
   const records = await findRecords(pack, file, [0, file.length], async (record) => {
-    const matters = (await packs.row(record.cid.multihash.bytes)) !== undefined || (await keeper.isPinned(record.cid))
+    const matters = await isWanted(record)
     if (!matters) garbage.add(record)
     return matters
   })
@@ -71,7 +77,7 @@ async function reclaimPack(
   const isEmptied = kept.length === 0 || (isSparse && canMove(packs, packs.entries.get(pack)!))
   if (isEmptied) {
     await move(keeper, [...kept])
-    onFreed?.(-weighAll(kept))
+    onFreed?.(-kept.reduce((sum, { range: [from, to] }) => sum + to - from, 0))
   }
   if (isEmptied && (isWhole || file.length === 0) && (await packs.removeIfEmpty(pack))) return onFreed?.(file.length)
   const entry = (await packs.settle(pack))!
@@ -81,7 +87,7 @@ async function reclaimPack(
   const isProven = isWhole && weighAll(live) === entry.live
   const sound = records.map(({ range }) => range)
   if (!isProven) spared.push(...findGaps([0, file.length], sound))
-  const remains = findGaps([0, file.length], spared).filter((gap) => file.subarray(...gap).some(Boolean))
+  const remains = findGaps([0, file.length], spared).filter((gap) => !areZeros(file.subarray(...gap)))
   // A block may have got another place just now, which must be durable first.
   await packs.settle(pack)
   if (packs.hasChanged(pack)) return

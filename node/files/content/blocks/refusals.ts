@@ -1,4 +1,5 @@
 import type { CID } from 'multiformats/cid'
+import { phrase, RESTART } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 
 export function tooLarge(cid: CID, bytes: number, maxBytes: number): CodedError {
@@ -27,6 +28,14 @@ export function damaged(cid: CID): CodedError {
 
 export function unreadable(cid: CID, cause: unknown): CodedError {
   return notFound('E_BLOCK_UNREADABLE', `the stored block ${cid} cannot be read: ${messageOf(cause)}`)
+}
+
+/** After a failed sync the kernel drops the data that it could not write, and no later sync reports the loss. */
+export function syncFailed(cause: unknown): never {
+  throw new CodedError('E_STORAGE_SYNC', `a write to the disk failed: ${messageOf(cause)}`, {
+    hint: phrase('check the disk and the system log, then start the node again', RESTART),
+    cause,
+  })
 }
 
 /** Whether the quota or the disk has no room for a write. */

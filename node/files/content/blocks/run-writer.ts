@@ -1,31 +1,24 @@
 import type { CID } from 'multiformats/cid'
-import type { MultihashDigest } from 'multiformats/hashes/interface'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import type { DiskRoom } from '../../../base/storage/disk-room.ts'
-import type { BlockFiles } from './block-files.ts'
 import type { Change } from './block-index.ts'
-import { checksumOf } from './checksum.ts'
+import { isLarge } from './large-records.ts'
 import type { Block } from './options.ts'
 import type { Packs } from './packs.ts'
 import { overQuota } from './refusals.ts'
 import type { Row } from './row.ts'
 
-/** Smaller blocks lie together in packs or in the index, where one sync serves many. */
-export const PACKED_BELOW_BYTES = 128 * 1024
-
 export interface NewBlock extends Block {
-  /** The row of a block that is damaged, or whose file is gone. */
+  /** The row of a block that is damaged or missing. */
   known: Row | undefined
 }
 
 interface RunWriterInit {
-  files: BlockFiles
   packs: () => Packs
   room: DiskRoom
   quotaBytes: number
   onCommitted: (cid: CID, row: Row, isDeferred: boolean) => void
-  /** A write has failed, so a file may lack its row. */
-  onFailed: (multihash: MultihashDigest) => void
+  onFailed: () => void
 }
 
 interface Write extends Block {
@@ -50,39 +43,23 @@ export class RunWriter {
     this.#claim(writes)
     try {
       const bytes = blocks.reduce((sum, block) => sum + block.bytes.length, 0)
-      const files = writes.filter(({ change }) => !change.row.packed)
-      const small = writes.filter(({ change }) => change.row.packed)
-      // The packs group the small blocks by themselves.
-      await this.#init.room.write(bytes, () =>
-        allEnded([this.#writeFiles(files, isDeferred), ...small.map((one) => this.#commit([one], isDeferred))]),
-      )
+      // The packs group the blocks by themselves.
+      await this.#init.room.write(bytes, () => allEnded(writes.map((write) => this.#commit(write))))
     } finally {
       this.#release(writes)
     }
   }
 
-  /** The rows of all files share one commit, which follows the syncs of the files. */
-  async #writeFiles(writes: readonly Write[], isDeferred: boolean): Promise<void> {
-    if (writes.length === 0) return
-    await allEnded(writes.map(({ cid, bytes }) => this.#noting(cid, this.#init.files.write(cid.multihash, bytes))))
-    await this.#commit(writes, isDeferred)
-  }
-
-  async #commit(writes: readonly Write[], isDeferred: boolean): Promise<void> {
-    const changes = writes.map(({ change }) => change)
-    const committing = this.#init.packs().commit(changes, () => this.#release(writes))
-    await this.#noting(writes[0]!.cid, committing)
-    for (const { cid, change, onStored } of writes) {
-      this.#init.onCommitted(cid, change.row, isDeferred)
-      onStored()
-    }
-  }
-
-  #noting({ multihash }: CID, storing: Promise<void>): Promise<void> {
-    return storing.catch((error: unknown) => {
-      this.#init.onFailed(multihash)
+  async #commit(write: Write): Promise<void> {
+    const { cid, change, onStored } = write
+    try {
+      await this.#init.packs().commit([change], () => this.#release([write]))
+    } catch (error) {
+      this.#init.onFailed()
       throw error
-    })
+    }
+    this.#init.onCommitted(cid, change.row, change.isDeferred === true)
+    onStored()
   }
 
   /** Checks and counts in one step before the write, so that many runs at once cannot pass the quota together. */
@@ -103,9 +80,14 @@ export class RunWriter {
 }
 
 function toWrite({ cid, bytes, known }: NewBlock, isDeferred: boolean): Omit<Write, 'onStored'> {
-  const row = { bytes: bytes.length, packed: bytes.length < PACKED_BELOW_BYTES, codecs: [cid.code] }
-  const content = row.packed ? { bytes, isDeferred } : { checksum: checksumOf(bytes) }
-  const change = { key: cid.multihash.bytes, row, before: known, ...content }
+  const row = { bytes: bytes.length, packed: true, codecs: [cid.code] }
+  const change = {
+    key: cid.multihash.bytes,
+    row,
+    before: known,
+    bytes,
+    isDeferred: isDeferred && !isLarge(bytes.length),
+  }
   return { cid, bytes, change, claimedBytes: Math.max(0, bytes.length - (known?.bytes ?? 0)) }
 }
 

@@ -1,21 +1,18 @@
 import type { CID } from 'multiformats/cid'
-import { rest } from '../../../../protocols/shared/pause.ts'
-import type { BlockFiles } from './block-files.ts'
+import type { OldFiles } from './old-files.ts'
 import { reviewPacks, type PackKeeper } from './pack-review.ts'
 import type { Packs } from './packs.ts'
 import { ignoreDiskError } from './refusals.ts'
 import { cidOf, type Row } from './row.ts'
 
 const PAGE = 256
-/** The start waits for the sizes of this many files. */
-const FILES_AT_ONCE = 256
 /** Work that nobody has asked for rests this many times as long as it took. */
-const [FILES_REST_FACTOR, WATCH_REST_FACTOR] = [10, 100]
+const WATCH_REST_FACTOR = 100
 /** So few lost packs are looked at after every miss. */
 const ALWAYS_WATCHED = 4
 
 export interface StoreCheckInit extends Omit<PackKeeper, 'packs' | 'findLosses'> {
-  files: BlockFiles
+  files: OldFiles
   packs: () => Packs
   /** Reads a block, and reports it if it is lost. */
   examine: (cid: CID) => Promise<unknown>
@@ -94,43 +91,6 @@ export class StoreCheck {
   /** Reports every block whose file is gone or has another size. */
   checkFiles(signal?: AbortSignal): Promise<void> {
     return this.#search(this.#examineRows((key, row) => this.#lacksFile(key, row), signal))
-  }
-
-  /**
-   * As `checkFiles`, but it leaves out the rare files without a checksum, and costs little.
-   *
-   * @returns the check of the files beyond the first ones, if there are any
-   */
-  async measureFiles(): Promise<((signal: AbortSignal) => Promise<void>) | undefined> {
-    let [after, tookMs, hasFound]: [Uint8Array | undefined, number, boolean] = [undefined, 0, false]
-    const step = async (): Promise<void> => {
-      const [packs, begunMs] = [this.#init.packs(), performance.now()]
-      const keys = await packs.index.listFiles(after, FILES_AT_ONCE)
-      for (const key of keys) {
-        const row = await packs.row(key)
-        if (row === undefined || !this.#lacksFile(key, row)) continue
-        hasFound = true
-        await this.#init.examine(cidOf(key, row))
-      }
-      ;[after, tookMs] = [keys[FILES_AT_ONCE - 1], performance.now() - begunMs]
-    }
-    await step()
-    // Whatever has cut one file has probably cut others.
-    while (hasFound && after !== undefined) await step()
-    if (after === undefined) return undefined
-    return async (signal) => {
-      while (after !== undefined) {
-        await rest(FILES_REST_FACTOR * tookMs, signal)
-        signal.throwIfAborted()
-        await step()
-      }
-    }
-  }
-
-  /** Measures the file of one block ahead of the others, and reports the block if it is lost. */
-  async measureFile(cid: CID): Promise<void> {
-    const row = await this.#init.packs().row(cid.multihash.bytes)
-    if (row !== undefined && this.#lacksFile(cid.multihash.bytes, row)) await this.#init.examine(cid)
   }
 
   #lacksFile(key: Uint8Array, row: Row): boolean {

@@ -1,8 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
-import { MAX_BLOCK_BYTES } from '../constants.ts'
-import type { BlockFiles } from './block-files.ts'
-import { matches } from './hashes.ts'
+import type { OldFiles } from './old-files.ts'
 import type { Packs } from './packs.ts'
 import { pipelined } from './pipelined.ts'
 import { ignoreDiskError } from './refusals.ts'
@@ -11,7 +9,7 @@ import { cidOf, type Row } from './row.ts'
 const ADOPTED_AT_ONCE = 64
 
 export interface StrayFilesInit {
-  files: BlockFiles
+  files: OldFiles
   packs: () => Packs
   inTurn: <T>(multihash: MultihashDigest, task: () => Promise<T>) => Promise<T>
   pinnedBytes: (cid: CID) => Promise<number | undefined>
@@ -19,7 +17,7 @@ export interface StrayFilesInit {
   onReturned: (cid: CID) => void
 }
 
-/** Gives rows to the files that have none: after a crash, beside a new or older index, or when somebody puts one back. */
+/** Gives rows to the old files that have none: after a crash, beside a new or older index, or when somebody puts one back. */
 export class StrayFiles {
   isScanned = false
   /** A file may have been left without a row since the start, where the scan has passed already. */
@@ -48,7 +46,7 @@ export class StrayFiles {
     const cid = cidOf(key, before)
     const bytes = await (before ? this.sizeOf(cid).catch(ignoreDiskError) : this.sizeOf(cid))
     if (bytes === undefined) return before
-    // The first releases kept small blocks in files too.
+    // The block has moved into a pack, and a crash has left its file.
     if (before !== undefined && (await isSound(cid)))
       return files.remove(multihash).then(
         () => before,
@@ -59,23 +57,6 @@ export class StrayFiles {
     await packs.commit([{ key, row, before }])
     if ((await this.#init.pinnedBytes(cid)) !== undefined) onReturned(cid)
     return row
-  }
-
-  /**
-   * Reads a file that has another size than its row says, and corrects the row if the file is the block. It must be
-   * called only during the block's turn.
-   *
-   * @returns null if the file is damaged
-   */
-  async resize(cid: CID, before: Row): Promise<Uint8Array | null> {
-    const { files, packs, onReturned } = this.#init
-    const size = await files.sizeOf(cid.multihash)
-    if (size === undefined || size === before.bytes || size > MAX_BLOCK_BYTES) return null
-    const bytes = await files.read(cid.multihash, size)
-    if (bytes == null || !(await matches(cid, bytes))) return null
-    await packs().commit([{ key: cid.multihash.bytes, row: { ...before, bytes: size }, before }])
-    onReturned(cid)
-    return bytes
   }
 
   async scan(signal: AbortSignal): Promise<void> {

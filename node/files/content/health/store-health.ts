@@ -62,7 +62,7 @@ export class StoreHealth {
       // The last stop has recorded the directories with any file that had returned by then. An earlier release also did
       // not note in which packs it had found the damage.
       if (wasBroken) await store.takeBack(signal, isUnsure)
-      await checkRest?.(signal)
+      await checkRest?.()
     })().catch(() => undefined)
     return broken
   }

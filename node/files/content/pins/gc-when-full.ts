@@ -73,7 +73,7 @@ export class GcWhenFull {
     }
     const now = performance.now()
     if (freed === 0) this.#notBefore = now + Math.min(MAX_REST_MS, REST_FACTOR * (now - begun))
-    // Small blocks leave the disk only at the end of a sweep.
+    // Blocks leave the disk only at the end of a sweep.
     this.#end(freed > 0)
   }
 

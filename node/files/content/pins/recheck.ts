@@ -9,7 +9,7 @@ import type { PinStore } from './types.ts'
 export interface RecheckInit {
   sublevel: Sublevel
   ledger: Ledger
-  store: Pick<PinStore, 'has' | 'isSearching' | 'isComparing' | 'confirm'>
+  store: Pick<PinStore, 'has' | 'isSearching' | 'isComparing'>
   now: () => number
 }
 
@@ -22,7 +22,7 @@ export async function* findLacking(
 ): AsyncGenerator<CID[]> {
   for await (const page of candidatesOf(sublevel, root, among, signal)) {
     const lacking: CID[] = []
-    for (const cid of page) if (!(await (store.isComparing ? store.confirm!(cid) : store.has(cid)))) lacking.push(cid)
+    for (const cid of page) if (!(await store.has(cid))) lacking.push(cid)
     if (lacking.length > 0) yield lacking
   }
 }

@@ -9,9 +9,8 @@ export interface PinStore {
   isUnreadable?(cid: CID): boolean
   /** Whether blocks are known to be lost, but not yet which. */
   readonly isSearching?: boolean
-  /** Whether the comparison of the start goes on in the background. Until it ends, only `confirm` vouches for a block. */
+  /** Whether the comparison of the start goes on in the background. Until it ends, a pin's record may not tell of a loss. */
   readonly isComparing?: boolean
-  confirm?(cid: CID): Promise<boolean>
   /** Reads the packs that somebody else has changed. */
   reviewPacks?(signal: AbortSignal): Promise<void>
   /** The size of a block that was just made durable. */

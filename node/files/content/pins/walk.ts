@@ -83,11 +83,11 @@ export async function holdBlock(root: CID, wanted: Wanted, init: WalkInit, isDir
 }
 
 /**
- * A leaf has no links, so it is not read if it is known to be durable: another pin counts it, or its writer has just stored
- * it and still holds it. Audits find later damage.
+ * A leaf has no links, so it is not read if it is known to be durable: another pin counts it, or this process has just
+ * checked and synced it. Audits find later damage.
  */
 async function holdLeaf({ cid, depth }: Wanted, init: WalkInit, leaves: Leaves): Promise<HeldLinks> {
-  const freshBytes = init.leases.isHeld(cid) ? init.store.freshSizeOf?.(cid) : undefined
+  const freshBytes = init.store.freshSizeOf?.(cid)
   const lease = init.leases.hold()
   try {
     await lease.add(cid)

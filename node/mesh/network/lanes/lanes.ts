@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Connection, Libp2p, PeerId, Stream } from '@libp2p/interface'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
-import { LANE_PROTOCOL, MAX_LANES, RETRY_MS } from '../../../../protocols/lane/constants.ts'
+import { LANE_PROTOCOLS, MAX_LANES, RETRY_MS } from '../../../../protocols/lane/constants.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { bestConnection, openStream } from '../../../../protocols/shared/open-stream.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
@@ -24,7 +24,7 @@ export function createLanes(libp2p: Libp2p, maxLanes = MAX_LANES): Lanes | undef
 
 /** Gives streams of blocks a lane where their connection allows one (protocols/lane/spec.md). */
 export class Lanes {
-  readonly protocol = LANE_PROTOCOL
+  readonly protocols = LANE_PROTOCOLS
   readonly #libp2p: Libp2p
   readonly #port: LanePort
   readonly #maxLanes: number
@@ -56,8 +56,8 @@ export class Lanes {
     const connection = bestConnection(this.#libp2p, peer) ?? (await this.#libp2p.dial(peer, { signal }))
     if (remoteOf(connection) === undefined || this.#isBarred(connection))
       return openStream(this.#libp2p, peer, BLOCKS_PROTOCOL, { signal })
-    const stream = await connection.newStream([LANE_PROTOCOL, BLOCKS_PROTOCOL], { signal })
-    if (stream.protocol === LANE_PROTOCOL) return this.wrap(stream, connection)
+    const stream = await connection.newStream([...LANE_PROTOCOLS, BLOCKS_PROTOCOL], { signal })
+    if (LANE_PROTOCOLS.includes(stream.protocol)) return this.wrap(stream, connection)
     this.#barredUntil.set(connection, Infinity)
     return stream
   }

@@ -2,7 +2,7 @@ import type { StreamMuxerFactory } from '@libp2p/interface'
 import { BFT_PROTOCOL } from '../../../../protocols/bft/constants.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/constants.ts'
 import { BULK_CALLS_PROTOCOL } from '../../../../protocols/calls/constants.ts'
-import { LANE_PROTOCOL } from '../../../../protocols/lane/constants.ts'
+import { LANE_PROTOCOLS } from '../../../../protocols/lane/constants.ts'
 import { RAFT_PROTOCOL } from '../../../../protocols/raft/constants.ts'
 import * as limits from '../limits.ts'
 import { patchedYamux, type BulkOptions } from '../patches/yamux.ts'
@@ -30,7 +30,7 @@ export function nodeMuxer(findLimit?: BulkOptions['findLimit']): () => StreamMux
       },
     },
     {
-      protocols: [BLOCKS_PROTOCOL, LANE_PROTOCOL, BITSWAP_PROTOCOL, BULK_CALLS_PROTOCOL],
+      protocols: [BLOCKS_PROTOCOL, ...LANE_PROTOCOLS, BITSWAP_PROTOCOL, BULK_CALLS_PROTOCOL],
       urgentProtocols: URGENT_PROTOCOLS,
       connectionBudgetBytes: limits.CONNECTION_WINDOW_BUDGET_BYTES,
       nodeBudgetBytes: limits.NODE_WINDOW_BUDGET_BYTES,

@@ -5,15 +5,8 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { collect, type BlockStore } from '../../../../node/files/content/blocks/index.ts'
 import { keepSynced, losses, writeUntilKilled, type Acknowledged } from '../../../helpers/content/block-kills.ts'
-import {
-  blockFiles,
-  LARGE,
-  openBlockStore,
-  randomBlocks,
-  SMALL,
-  startPacks,
-  type Block,
-} from '../../../helpers/content/blocks.ts'
+import { LARGE, openBlockStore, randomBlocks, SMALL, startPacks, type Block } from '../../../helpers/content/blocks.ts'
+import { largeBlocksIn, overwrite } from '../../../helpers/content/rot.ts'
 import { canCutPower } from '../../../helpers/cell/cell-power.ts'
 
 const KILLS = Number(process.env['BLOCK_KILLS'] ?? 1)
@@ -82,24 +75,28 @@ describe('the block store on a real disk', function () {
     }
 
     beforeEach(async () => {
-      put = [...(await randomBlocks(20, LARGE)), ...(await randomBlocks(60, 50 * SMALL))]
+      // Small blocks lie in the index only until the first pack.
+      put = [...(await randomBlocks(60, 50 * SMALL)), ...(await randomBlocks(20, LARGE))]
       // What the first run left in the log, the second has in a table.
-      for (const part of [put.slice(0, 60), put.slice(60)]) {
+      for (const part of [put.slice(0, 40), put.slice(40)]) {
         const store = await openBlockStore(blocks())
         for await (const _ of store.putMany(part));
         await store.close()
       }
     })
 
-    it('in a file: every damaged block is found, removed and reported, no other', async () => {
-      for (const file of await blockFiles(blocks())) await flip(file)
+    it('in a large block: every damaged block is found, removed and reported, no other', async () => {
+      for (const block of largeBlocksIn(blocks())) {
+        const at = randomInt(block.size)
+        overwrite(block, Uint8Array.of((await readFile(block.pack))[block.offset + at]! ^ (1 << randomInt(8))), at)
+      }
       const lost: string[] = []
       const store = await openBlockStore(blocks(), { onDamaged: (cid) => lost.push(cid.toString()) })
       const answers = await Promise.all(put.map((block) => served(store, block)))
       const large = put.map(({ bytes }) => bytes.byteLength === LARGE)
       expect(answers).to.deep.equal(large.map((isLarge) => (isLarge ? 'E_BLOCK_CORRUPT' : 'whole')))
       expect(lost).to.have.length(20)
-      expect(await blockFiles(blocks())).to.deep.equal([])
+      expect(await store.count()).to.equal(60)
       await store.close()
     })
 

@@ -145,17 +145,13 @@ describe('fetching blocks from members', () => {
     expect(areSame([await get(block.cid, signal)], [block])).to.equal(true)
   })
 
-  it('pins the leaves that a writer has just stored and still holds without reading them, and checks the others', async () => {
-    const [lease, read] = [reader.content.local.hold(), [] as string[]]
-    const pinned = async (options: Parameters<ContentNode['content']['add']>[3]): Promise<number> => {
-      const entries = stream({ path: 'file', content: stream(randomBytes(3 * MIB)) })
-      const [row] = await collectAll(reader.content.add(entries, {}, signal, options))
-      const get = (cid: CID): Promise<Uint8Array> => (read.push(String(cid)), reader.content.fetching()(cid, signal))
-      const pin = await reader.content.local.pin(CID.parse(row!.cid), { mode: 'recursive', get, signal })
-      expect(pin.bytes).to.be.within(3 * MIB, 3 * MIB + 1000)
-      return read.splice(0).length
-    }
-    expect([await pinned({ lease }), await pinned({})]).to.deep.equal([1, 4])
+  it('pins the large leaves that it has just stored without reading them, and checks the others', async () => {
+    const read: string[] = []
+    const entries = stream({ path: 'file', content: stream(randomBytes(3 * MIB + 100)) })
+    const [row] = await collectAll(reader.content.add(entries, {}, signal))
+    const get = (cid: CID): Promise<Uint8Array> => (read.push(String(cid)), reader.content.fetching()(cid, signal))
+    const pin = await reader.content.local.pin(CID.parse(row!.cid), { mode: 'recursive', get, signal })
+    expect([pin.blocks, read.length]).to.deep.equal([5, 2])
   })
 
   it('shares the work among several holders, keeps what came, and counts it', async () => {

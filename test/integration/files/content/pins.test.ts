@@ -1,8 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { writeFile } from 'node:fs/promises'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
-import { blockFiles } from '../../../helpers/content/blocks.ts'
+import { largeBlocksIn, rot } from '../../../helpers/content/rot.ts'
 import { addFiles, startContentNode, type ContentNode } from '../../../helpers/content/content-node.ts'
 import { connect, until } from '../../../helpers/network/libp2p-pair.ts'
 
@@ -31,11 +30,11 @@ describe('pins of a node on its own disk', () => {
       signal,
     })
 
-  it('a file that was damaged makes its pin fail when it is read, and comes again with the next attempt', async () => {
+  it('a block that was damaged makes its pin fail when it is read, and comes again with the next attempt', async () => {
     const cid = await added(remote, 300_000)
     await pin(cid)
     const again = new Promise<unknown>((resolve) => local.content.local.onLost((root) => resolve(pin(root))))
-    for (const file of await blockFiles(local.blocksPath)) await writeFile(file, randomBytes(300_000))
+    largeBlocksIn(local.blocksPath).forEach(rot)
     expect(await local.content.stored(cid).catch((error: { code: string }) => error.code)).to.equal(undefined)
     expect(await again).to.include({ state: 'pinned', blocks: 1 })
     expect((await local.content.stored(cid))?.byteLength).to.equal(300_000)

@@ -23,9 +23,9 @@ import { createContent } from '../../../../node/files/content/content.ts'
 import type { Content } from '../../../../node/files/content/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import {
-  blockFiles,
   findOnDisk,
   LARGE,
+  plantFiles,
   randomBlocks,
   SMALL,
   startPacks,
@@ -204,66 +204,24 @@ describe('a block store whose files change beneath it', () => {
     await expectWhole(blocks)
   })
 
-  for (const [what, damage] of Object.entries({ missing: (file) => rm(file), cut: (file) => truncate(file, 9) }))
+  for (const [what, damage] of Object.entries({ missing: (file) => rm(file), cut: (file) => truncate(file, 9000) }))
     for (const finder of ['start', 'verify'])
-      it(`notices a ${what} block file at the start, and a ${finder} takes it back only if it is whole`, async () => {
-        const blocks = await pin(1, LARGE)
-        const [file] = await blockFiles(path)
-        await restart(() => copy(file, saved()).then(() => damage(file)))
-        assert.equal(await countPinned(), 0)
-        await restart(() => writeFile(file, blocks[0].bytes.subarray(0, 99)))
-        assert.equal(await content.has(blocks[0].cid), false)
-        await (finder === 'start' ? restart(() => copy(saved(), file)) : copy(saved(), file).then(verify))
+      it(`notices a ${what} pack of large blocks at the start, and a ${finder} takes it back`, async () => {
+        const blocks = await pin(2, LARGE)
+        const [pack] = await listPacks()
+        await restart(() => copy(pack, saved()).then(() => damage(pack)))
+        assert.deepEqual([await countPinned(), await content.has(blocks[0].cid)], [0, false])
+        await (finder === 'start' ? restart(() => copy(saved(), pack)) : copy(saved(), pack).then(verify))
         await gc()
         await expectWhole(blocks)
       })
 
-  it('takes back at the next start a block file that has returned while the node ran', async () => {
+  it('takes back a block from the file of an earlier release that somebody has put back', async () => {
     const blocks = await pin(1, LARGE)
-    const [file] = await blockFiles(path)
-    await restart(() => rename(file, saved()))
-    await restart()
-    await verify()
-    await copy(saved(), file)
-    await restart()
+    await restart(async () => rm((await listPacks())[0]))
+    await restart(() => plantFiles(path, blocks))
     await until(() => content.has(blocks[0].cid), 10_000)
     await expectWhole(blocks)
-  })
-
-  it('keeps a sound block file of which the index has noted another size', async () => {
-    const [block] = await pin(1, LARGE)
-    await restart(async () => {
-      // The previous release gave a row to a cut file when it rebuilt its index.
-      const rows = new BlockIndex(path, { onFatal: assert.fail, canReopen: async () => true })
-      const [key, before] = [block.cid.multihash.bytes, (await rows.row(block.cid.multihash.bytes))!]
-      await rows.commit([{ key, before, row: { ...before, bytes: 9 } }])
-      await rows.close()
-    })
-    assert.deepEqual([await countPinned(), await content.health.parts.store.usedBytes()], [1, LARGE])
-    await expectWhole([block])
-  })
-
-  it('measures all block files before the start ends once it has met a cut one', async () => {
-    await pin(260, 128 * 1024)
-    await content.stop()
-    for (const file of await blockFiles(path)) await truncate(file, 9)
-    await start()
-    assert.equal(await countPinned(), 0)
-  })
-
-  it('confirms no pin whose file the start has not measured yet', async () => {
-    const blocks = await pin(260, 128 * 1024)
-    const [sound, last] = blocks
-      .toSorted((a, b) => Buffer.compare(a.cid.multihash.bytes, b.cid.multihash.bytes))
-      .slice(-2)
-    await content.stop()
-    for (const file of await blockFiles(path)) if ((await readFile(file)).equals(last.bytes)) await truncate(file, 9)
-    await start()
-    assert.equal(content.local.isChecking, true)
-    const held = await Promise.all([sound, last].map(({ cid }) => content.local.get(cid)))
-    assert.deepEqual([held[0]!.state, held[1]!.state], ['pinned', 'failed'])
-    await until(() => !content.local.isChecking)
-    assert.equal(await countPinned(), 259)
   })
 
   it('takes back a pack under another number whose first record is damaged', async () => {

@@ -49,7 +49,7 @@ describe('lanes for blocks', () => {
     const { libp2p } = network
     const lanes = createLanes(libp2p, maxLanes)!
     const held = new Map(blocks.map(({ cid, bytes }) => [String(cid), bytes]))
-    const state = { pushed: 0, verdicts: 0, putError: undefined as Error | undefined }
+    const state = { pushed: 0, verdicts: 0, putError: undefined as Error | undefined, stored: Promise.resolve() }
     const judge = (): void => void state.verdicts++
     const handler = createBlocksHandler({
       libp2p,
@@ -57,7 +57,7 @@ describe('lanes for blocks', () => {
       source: { sizeOf: async (cid) => held.get(String(cid))?.length, get: async (cid) => held.get(String(cid)) },
       sink: {
         matches,
-        put: () => (state.pushed++, state.putError ? Promise.reject(state.putError) : Promise.resolve()),
+        put: () => (state.pushed++, state.putError ? Promise.reject(state.putError) : state.stored),
       },
       mayPush: () => true,
       lease: () => ({ add: () => undefined, release: () => undefined }),
@@ -149,7 +149,7 @@ describe('lanes for blocks', () => {
         } else await push.finish()
         const streams = () => [from, to].flatMap(({ network }) => network.libp2p.getConnections()[0]!.streams)
         await until(() => lanes().every(({ socket }) => socket.destroyed))
-        await until(() => streams().every(({ protocol }) => protocol !== '/kairos/lane/1.0.0'))
+        await until(() => streams().every(({ protocol }) => !protocol.startsWith('/kairos/lane/')))
       }
     expect([dialler.state.verdicts, listener.state.verdicts]).to.deep.equal([0, 0])
   })
@@ -175,6 +175,24 @@ describe('lanes for blocks', () => {
     await push.finish()
     await untilOnLane(() => dialler.fetch(listener))
   })
+
+  for (const [protocol, windowMib] of [
+    ['/kairos/lane/1.1.0', 32],
+    ['/kairos/lane/1.0.0', 4],
+  ] as const)
+    it(`let a push on ${protocol} run ${windowMib} MiB ahead of the disk`, async () => {
+      const [{ dialler, listener }, disk] = [await pair(), Promise.withResolvers<void>()]
+      if (windowMib === 4) await listener.network.libp2p.unhandle('/kairos/lane/1.1.0')
+      listener.state.stored = disk.promise
+      const push = await openPush(dialler.open, listener.network.libp2p.peerId, patience())
+      const pushed = (await randomBlocks(windowMib + 2, MIB)).map(({ cid, bytes }) => push.push(cid, bytes))
+      await until(() => listener.state.pushed >= windowMib)
+      expect(listener.state.pushed).to.equal(windowMib)
+      disk.resolve()
+      await Promise.all(pushed)
+      await push.finish()
+      expect(listener.state.verdicts).to.equal(0)
+    })
 
   it('are not dialled beyond their limit', async () => {
     const { dialler, listener } = await pair({}, { maxLanes: 1 })

@@ -1,13 +1,13 @@
 /** Files are pinned and unpinned, and their copies rot. The model counts the whole copies on the disks themselves. */
-import { readFileSync, rmSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { rmSync } from 'node:fs'
+import { basename } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { DAMAGES, damageFile, listFiles } from '../files.ts'
+import { erase, largeBlocksOf, nameOf, rot, type StoredBlock } from '../../../helpers/content/rot.ts'
 import type { Feature, Node, Order, Receipt } from '../types.ts'
 import { canWrite, explain, isRunning, REPAIR_GRACE_S, SCRUB_PERIOD_S, type World } from '../world.ts'
 
 const PIN = '{node} pins a large file with {1|2|2} copies and waits'
-/** A large file is one block in a file of its own. A small one lies in a database, where the model cannot see it. */
+/** A large file is one block in a pack. A small one may lie in a database, where the model cannot see it. */
 const SIZES = { small: 100, large: 150_000 }
 /** A pin that has just been added has its first copy within this time. */
 const FETCH_MS = 5000
@@ -38,23 +38,37 @@ export function createFeature(world: World): Feature {
     [...pins].filter((pin) => pin.receipt.cell === cell && !pin.isRemoved && world.ledger.owes(pin.receipt))
   const hasSoundDisk = ({ machine: { disk } }: Node): boolean => !disk.faultyPaths && !disk.unreadable
 
-  function findCopy(node: Node, { content }: Pin): string | undefined {
-    const files = listFiles(join(node.path, 'blocks')).filter(
-      ({ path, size }) => size === content.length && !path.includes('unfinished'),
-    )
-    return files.find(({ path }) => readFileSync(path, 'latin1') === content)?.path
+  function findCopy(node: Node, { content }: Pin): StoredBlock | undefined {
+    const name = nameOf(content)
+    return content.length === SIZES.large ? largeBlocksOf(node.path).findLast((one) => one.name === name) : undefined
   }
 
   const findHolders = (pin: Pin): Node[] => world.fullNodes(pin.receipt.cell).filter((node) => findCopy(node, pin))
 
   const countReadable = (pin: Pin): number =>
-    findHolders(pin).filter((node) => !node.machine.disk.unreadable?.test(findCopy(node, pin)!)).length
+    findHolders(pin).filter((node) => !node.machine.disk.unreadable?.test(findCopy(node, pin)!.pack)).length
   const findHeld = (node: Node): Pin | undefined => pinsAt(node).find((pin) => findCopy(node, pin))
 
   function noteRot(node: Node, pin: Pin, damage: string): void {
     pin.rotten.set(node, damage)
     pin.struck.add(node)
     pin.mayBeLost ||= !findHolders(pin).some(({ mayBeOut }) => !mayBeOut)
+  }
+
+  /** Every copy in the pack that the damage has not spared counts as rotten. */
+  function damagePack(node: Node, damage: string, apply: (copy: StoredBlock) => void): void {
+    const held = [...pins].filter((pin) => findCopy(node, pin))
+    apply(findCopy(node, findHeld(node)!)!)
+    for (const pin of held) if (!findCopy(node, pin)) noteRot(node, pin, damage)
+  }
+
+  /** The other features would not know of their loss. */
+  function hasOnlyPins(node: Node): boolean {
+    const [{ pack }, names] = [
+      findCopy(node, findHeld(node)!)!,
+      new Set(pins.values().map(({ content }) => nameOf(content))),
+    ]
+    return largeBlocksOf(node.path).every((one) => one.pack !== pack || names.has(one.name))
   }
 
   function onLoss(node: Node): void {
@@ -115,10 +129,10 @@ export function createFeature(world: World): Feature {
     const sound = world.fullNodes(node.cell).filter((one) => isRunning(one) && hasSoundDisk(one) && !one.mayBeOut)
     if (!sound.some((one) => holders.includes(one))) return
     // The query reads the block. Other damage is left for the scrub to find.
-    if (pin.rotten.get(node) === 'deleted') {
+    if (pin.rotten.get(node) === 'zeroed') {
       const { json: held } = await world.ask(node, `query block ${pin.cid} --peer ${node.peerId}`)
       if (held.data && !findCopy(node, pin))
-        world.report('query lists a block whose file is gone', `${node.id} claims ${pin.name}`)
+        world.report('query lists a block that is gone', `${node.id} claims ${pin.name}`)
     }
     if (sound.filter(({ kind }) => kind === 'voter').length >= json.replicationMin) {
       const isRegained = await world.within(
@@ -221,34 +235,25 @@ export function createFeature(world: World): Feature {
         allows: canWrite,
         run: (node) => world.type(node, 'repo gc --timeout 20s'),
       },
-      [`a block file of {node} is ${DAMAGES}`]: {
+      'a large block of {node} is {zeroed|flipped}': {
         kind: 'pins',
         needs: [PIN],
         weight: 2,
         allows: findHeld,
-        run(node, damage) {
-          const pin = findHeld(node)!
-          damageFile(findCopy(node, pin)!, damage)
-          noteRot(node, pin, damage)
-        },
+        run: (node, damage) => damagePack(node, damage, (copy) => (damage === 'flipped' ? rot : erase)(copy)),
       },
-      'a directory of block files of {node} is gone': {
+      'a pack of large blocks of {node} is gone': {
         kind: 'pins',
         needs: [PIN],
-        // The other features would not know of their loss.
-        allows: (node) => findHeld(node) && listFiles(dirname(findCopy(node, findHeld(node)!)!)).length === 1,
-        run(node) {
-          const pin = findHeld(node)!
-          rmSync(dirname(findCopy(node, pin)!), { recursive: true })
-          noteRot(node, pin, 'gone')
-        },
+        allows: (node) => findHeld(node) && hasOnlyPins(node),
+        run: (node) => damagePack(node, 'gone', ({ pack }) => rmSync(pack)),
       },
-      'a block file of {node} lies on a bad sector': {
+      'a pack of large blocks of {node} lies on a bad sector': {
         kind: 'pins',
         needs: [PIN],
-        allows: (node) => hasSoundDisk(node) && findHeld(node),
+        allows: (node) => hasSoundDisk(node) && findHeld(node) && hasOnlyPins(node),
         run(node) {
-          node.machine.disk.unreadable = new RegExp(basename(findCopy(node, findHeld(node)!)!))
+          node.machine.disk.unreadable = new RegExp(basename(findCopy(node, findHeld(node)!)!.pack))
         },
       },
     },

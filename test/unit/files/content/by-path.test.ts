@@ -1,10 +1,16 @@
 import { expect } from 'chai'
-import { randomBytes } from 'node:crypto'
-import { appendFile, stat, writeFile } from 'node:fs/promises'
+import { hash, randomBytes } from 'node:crypto'
+import { appendFile, stat, truncate, writeFile } from 'node:fs/promises'
+import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
+import { mock } from 'node:test'
 import { OWNER } from '../../../../node/base/http/caller.ts'
+import { sha256Of } from '../../../../node/files/content/blocks/hashes.ts'
 import { readHandedFile } from '../../../../node/files/content/by-path.ts'
+import { LeafThread } from '../../../../node/files/content/leaf-thread.ts'
+import { inFull } from '../../../helpers/in-full.ts'
 import { temporaryDirectory } from '../../../helpers/node-directory.ts'
+import { until } from '../../../helpers/until.ts'
 
 describe('a file that is handed over by its path', () => {
   const bytes = randomBytes(2_500_000)
@@ -29,6 +35,30 @@ describe('a file that is handed over by its path', () => {
 
   it('is read whole', async () => {
     expect(Buffer.concat(await Array.fromAsync(read())).equals(bytes)).to.equal(true)
+  })
+
+  inFull.it('has the same leaves and hashes where a thread reads it, also if it is cut meanwhile', async () => {
+    const large = randomBytes(70 * 2 ** 20 + 5)
+    await writeFile(handed.path, large)
+    const { mock: reads } = mock.method(LeafThread.prototype, 'read')
+    const byThread = async () => (await Promise.all(reads.calls.map(({ result }) => result))).some(Boolean)
+    await until(async () => {
+      let at = 0
+      for await (const leaf of read()) {
+        const expected = large.subarray(at, (at += 2 ** 20))
+        expect([expected.equals(leaf), hash('sha256', expected, 'buffer').equals(await sha256Of(leaf))]).to.eql([
+          true,
+          true,
+        ])
+      }
+      expect(at).to.be.above(large.length)
+      return availableParallelism() === 1 || byThread()
+    })
+    reads.restore()
+    const chunks = read()
+    await chunks.next()
+    await truncate(handed.path, 50 * 2 ** 20 + 1)
+    expect(await failureOf(chunks)).to.equal('E_BY_PATH_CHANGED')
   })
 
   it('is refused to a token, over TCP, and to a call within the process', async () => {

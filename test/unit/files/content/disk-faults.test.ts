@@ -1,18 +1,21 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { appendFile, mkdir, mkdtemp, rename, rm, rmdir, truncate, utimes, writeFile } from 'node:fs/promises'
+import { appendFile, mkdtemp, rm, truncate, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
+import { mock } from 'node:test'
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { collect, type BlockStore } from '../../../../node/files/content/blocks/index.ts'
+import { PackFiles } from '../../../../node/files/content/blocks/pack-files.ts'
 import { DamageLog } from '../../../../node/files/content/health/damage-log.ts'
 import { Scrub } from '../../../../node/files/content/health/scrub.ts'
 import { localEntries } from '../../../../node/files/content/local-files.ts'
 import { createLocalPins, type LocalPins } from '../../../../node/files/content/pins/index.ts'
 import { isWorthKeeping } from '../../../../node/files/pins/copies/guard.ts'
-import { blockFile } from '../../../helpers/content/block-rot.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { blockOf, LARGE, openBlockStore, randomBlocks, SMALL } from '../../../helpers/content/blocks.ts'
+import { findBlock } from '../../../helpers/content/rot.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
@@ -29,6 +32,7 @@ describe('content on a disk that half works', () => {
     await local.open()
   })
   afterEach(async () => {
+    mock.reset()
     await local.close()
     await store.close()
     await rm(path, { recursive: true })
@@ -37,18 +41,20 @@ describe('content on a disk that half works', () => {
   const pin = (cid: CID) => local.pin(cid, { mode: 'recursive', get: read, signal })
 
   /** @returns a function that ends the fault */
-  async function makeUnreadable(bytes: Uint8Array) {
-    const file = await blockFile(path, bytes)
-    await rename(file, `${file}.aside`)
-    await mkdir(file)
-    return () => rmdir(file).then(() => rename(`${file}.aside`, file))
+  function makeUnreadable(bytes: Uint8Array) {
+    const [{ offset }, { readLarge }] = [findBlock(path, bytes)!, PackFiles.prototype]
+    const { mock: reads } = mock.method(PackFiles.prototype, 'readLarge', function (place, ...rest) {
+      const isBad = place.offset === offset
+      return isBad ? Promise.reject(new CodedError('E_STORAGE_IO', 'EIO')) : readLarge.call(this, place, ...rest)
+    })
+    return () => reads.restore()
   }
 
   it('keeps a block and its pin while reads fail, and has both again afterwards', async () => {
     const { cid, bytes } = await blockOf(randomBytes(LARGE))
     await store.put(cid, bytes)
     await pin(cid)
-    const mend = await makeUnreadable(bytes)
+    const mend = makeUnreadable(bytes)
     await assert.rejects(read(cid), { code: 'E_BLOCK_UNREADABLE', name: 'NotFoundError' })
     await local.traced()
     await assert.rejects(pin(cid))
@@ -57,7 +63,7 @@ describe('content on a disk that half works', () => {
       [await store.has(cid), await store.count(), isWorthKeeping(await local.get(cid))],
       [false, 1, true],
     )
-    await mend()
+    mend()
     assert.equal((await pin(cid)).state, 'pinned')
   })
 
@@ -81,22 +87,12 @@ describe('content on a disk that half works', () => {
     assert.equal((await local.get(root))!.state, 'failed')
   })
 
-  it('finds a block again whose directory has come back', async () => {
-    const { cid, bytes } = await blockOf(randomBytes(LARGE))
-    await store.put(cid, bytes)
-    const directory = dirname(await blockFile(path, bytes))
-    await rename(directory, join(path, 'away'))
-    await assert.rejects(read(cid), { code: 'E_BLOCK_CORRUPT' })
-    await rename(join(path, 'away'), directory)
-    assert.equal(Buffer.compare(await read(cid), bytes), 0)
-  })
-
   it('collects nothing below an unreadable root that is about to be pinned', async () => {
     const leaf = await blockOf(randomBytes(SMALL))
     const root = await blockOf(dagPb.encode({ Data: randomBytes(LARGE), Links: [{ Hash: leaf.cid }] }))
     for (const { cid, bytes } of [leaf, root]) await store.put(cid, bytes)
     local.expect(`${CID.createV1(dagPb.code, root.cid.multihash)}`)
-    await makeUnreadable(root.bytes)
+    makeUnreadable(root.bytes)
     await assert.rejects(read(root.cid))
     await assert.rejects(Array.fromAsync(local.gc(signal)), { code: 'E_BLOCK_UNREADABLE' })
     assert.equal(await store.count(), 2)

@@ -1,16 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { chmod, mkdtemp, rm, unlink, writeFile } from 'node:fs/promises'
+import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
 import { sha512 } from 'multiformats/hashes/sha2'
-import { BlockIndex } from '../../../../../node/files/content/blocks/block-index.ts'
 import { collect, type BlockStore, type BlockStoreInit } from '../../../../../node/files/content/blocks/index.ts'
 import { MAX_BLOCK_BYTES } from '../../../../../node/files/content/constants.ts'
 import {
-  blockFiles,
   blockOf,
   LARGE,
   openBlockStore,
@@ -20,6 +18,7 @@ import {
   type Block,
 } from '../../../../helpers/content/blocks.ts'
 import { collectAll, codeThrown } from '../../../../helpers/content/content-node.ts'
+import { erase, largeBlocksIn, overwrite } from '../../../../helpers/content/rot.ts'
 import { inFull } from '../../../../helpers/in-full.ts'
 import { needs } from '../../../../helpers/systems.ts'
 
@@ -54,7 +53,7 @@ describe('BlockStore', () => {
   for (const [kind, size] of [
     ['small', SMALL],
     ['packed', SMALL],
-    ['file', LARGE],
+    ['large', LARGE],
   ] as const) {
     describe(`with a ${kind} block`, () => {
       if (kind === 'packed') beforeEach(() => startPacks(path))
@@ -128,7 +127,6 @@ describe('BlockStore', () => {
         await Promise.all([store.delete(cid), store.put(cid, bytes)])
         expect(await holds(store, block!)).to.equal(true)
         await Promise.all([store.delete(cid), store.delete(cid)])
-        expect(await blockFiles(path)).to.deep.equal([])
         await store.close()
         const again = await openStore()
         expect([await again.has(cid), await again.count()]).to.deep.equal([false, 0])
@@ -192,11 +190,11 @@ describe('BlockStore', () => {
     expect(stored).to.have.length(2)
   })
 
-  it('takes a block whose file is gone for absent, reports it, and a put brings it back', async () => {
+  it('takes a block whose record is gone for absent, reports it, and a put brings it back', async () => {
     const store = await openStore()
     const [block, other] = await randomBlocks(2, LARGE)
     for (const { cid, bytes } of [block!, other!]) await store.put(cid, bytes)
-    for (const file of await blockFiles(path)) await unlink(file)
+    largeBlocksIn(path).forEach(erase)
     await store.put(block!.cid, block!.bytes)
     expect(await holds(store, block!)).to.equal(true)
     expect(await codeThrown(() => collect(store.get(other!.cid)))).to.equal('E_BLOCK_CORRUPT')
@@ -297,38 +295,21 @@ describe('BlockStore', () => {
       expect(await (await openStore()).getByChecksum(block!.cid)).to.deep.equal(other!.bytes)
     })
 
-    it('finds a changed bit of its file, and removes and reports the block', async () => {
+    it('finds a changed bit, and removes and reports the block', async () => {
       const [block] = await randomBlocks(1, LARGE)
       const store = await openStore()
       await store.put(block!.cid, block!.bytes)
-      const [file] = await blockFiles(path)
-      await writeFile(file!, block!.bytes.with(LARGE - 1, block!.bytes.at(-1)! ^ 1))
+      overwrite(largeBlocksIn(path)[0]!, Uint8Array.of(block!.bytes.at(-1)! ^ 1), LARGE - 1)
       expect(await codeThrown(() => store.getByChecksum(block!.cid))).to.equal('E_BLOCK_CORRUPT')
       expect([await store.has(block!.cid), lost]).to.deep.equal([false, [block!.cid.toString()]])
     })
 
-    it('forgets the checksum of a block that is removed', async () => {
-      const [kept, removed] = await randomBlocks(2, LARGE)
+    it('hashes one whose checksum is damaged', async () => {
+      const [block] = await randomBlocks(1, LARGE)
       const store = await openStore()
-      for (const { cid, bytes } of [kept!, removed!]) await store.put(cid, bytes)
-      await store.delete(removed!.cid)
-      await store.close()
-      const index = new BlockIndex(path, { onFatal: () => undefined, canReopen: async () => false })
-      const checksums = await Promise.all([kept!, removed!].map(({ cid }) => index.checksum(cid.multihash.bytes)))
-      await index.close()
-      expect(checksums.map((checksum) => checksum?.byteLength)).to.deep.equal([16, undefined])
-    })
-
-    it('hashes a file that has no checksum', async () => {
-      const [sound, damaged] = await randomBlocks(2, LARGE)
-      const store = await openStore()
-      await store.put(sound!.cid, sound!.bytes)
-      await store.put(damaged!.cid, sound!.bytes)
-      await store.close()
-      await rm(join(path, 'index'), { recursive: true })
-      const again = await openStore()
-      expect(await again.getByChecksum(sound!.cid)).to.deep.equal(sound!.bytes)
-      expect(await codeThrown(() => again.getByChecksum(damaged!.cid))).to.equal('E_BLOCK_CORRUPT')
+      await store.put(block!.cid, block!.bytes)
+      overwrite(largeBlocksIn(path)[0]!, new Uint8Array(16), -4096)
+      expect(await store.getByChecksum(block!.cid)).to.deep.equal(block!.bytes)
     })
   })
 })

@@ -1,11 +1,4 @@
-import { randomBytes } from 'node:crypto'
-import { mkdtemp, open, readFile, rm, statfs, truncate } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { mock } from 'node:test'
 import { expect } from 'chai'
-import { takeBuffer } from '../../../../../node/base/host/block-buffers.ts'
-import { readWhole, writeSynced } from '../../../../../node/files/content/blocks/file-io.ts'
 import { PageCache } from '../../../../../node/files/content/blocks/page-cache.ts'
 
 const MIB = 2 ** 20
@@ -23,7 +16,7 @@ onLinux('the choice of direct I/O', () => {
     const move = async (kind: 'read' | 'write', file: string, count: number, bytes = MIB) => {
       let direct = 0
       for (let at = 0; at < count; at++)
-        await cache.access({ kind, name: file + at, bytes }, async (isDirect) => {
+        await cache.access({ kind, names: [file + at], bytes }, async (isDirect) => {
           nowMs += 1
           Object.assign(work, { bytes: work.bytes + bytes, busyMs: work.busyMs + callMs })
           direct += Number(isDirect)
@@ -62,46 +55,7 @@ onLinux('the choice of direct I/O', () => {
     const { cache, move } = cacheOn(EXT4)
     await move('write', 'a', 8)
     const call = async (isDirect: boolean) => (isDirect ? Promise.reject(failure('EINVAL')) : 'cached')
-    expect(await cache.access({ kind: 'write', name: 'b', bytes: MIB }, call)).to.equal('cached')
+    expect(await cache.access({ kind: 'write', names: ['b'], bytes: MIB }, call)).to.equal('cached')
     expect(await move('write', 'c', 100)).to.equal(0)
   })
-})
-
-onLinux('the file of a block, moved directly', () => {
-  let directory: string
-  beforeEach(async function () {
-    directory = await mkdtemp(join(tmpdir(), 'kairos-direct-'))
-    if (![EXT4, XFS].includes((await statfs(directory)).type)) this.skip()
-  })
-  afterEach(() => {
-    mock.restoreAll()
-    return rm(directory, { recursive: true })
-  })
-
-  for (const size of [262_144, 262_158, MIB - 1, MIB, 2 * MIB])
-    it(`has exactly its ${size} bytes, and is refused with any other size`, async () => {
-      const [bytes, pooled] = [randomBytes(size), takeBuffer(size, 'end')]
-      pooled.set(bytes)
-      for (const [name, source] of Object.entries({ bytes, pooled })) {
-        const path = join(directory, name)
-        await writeSynced(path, source, true)
-        expect(bytes.equals(await readFile(path))).to.equal(true)
-        expect(bytes.equals((await readWhole(path, size, true))!)).to.equal(true)
-        await truncate(path, name === 'bytes' ? size + 1 : size - 1)
-        expect(await readWhole(path, size, true)).to.equal(null)
-      }
-    })
-
-  for (const [call, code, thrown] of [
-    ['write', 'EIO', 'E_STORAGE_SYNC'],
-    ['sync', 'EIO', 'E_STORAGE_SYNC'],
-    ['write', 'ENOSPC', 'ENOSPC'],
-  ])
-    it(`reports ${code} of a ${call} as ${thrown}`, async () => {
-      const handle = await open(directory)
-      await handle.close()
-      mock.method(Object.getPrototypeOf(handle), call, () => Promise.reject(failure(code)))
-      const error = await writeSynced(join(directory, 'a'), randomBytes(MIB), true).catch((caught) => caught)
-      expect(error.code).to.equal(thrown)
-    })
 })

@@ -1,9 +1,8 @@
 import { expect } from 'chai'
-import { DirectorySyncs } from '../../../../../node/files/content/blocks/directory-syncs.ts'
 import { pipelined } from '../../../../../node/files/content/blocks/pipelined.ts'
 import { KeyedLock } from '../../../../../protocols/shared/keyed-lock.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
-import { codeThrown, collectAll } from '../../../../helpers/content/content-node.ts'
+import { collectAll } from '../../../../helpers/content/content-node.ts'
 
 const tick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
@@ -70,31 +69,6 @@ describe('queues of the block store', () => {
     ])
     expect(said).to.deep.equal(['x1', 'z1', 'both', 'y1'])
     await queue.idle()
-  })
-
-  it('renames during a directory sync share the next one, and one failure is not that of the next', async () => {
-    const syncs: { directory: string; end: PromiseWithResolvers<void> }[] = []
-    const group = new DirectorySyncs((directory) => {
-      const end = Promise.withResolvers<void>()
-      syncs.push({ directory, end })
-      return end.promise
-    })
-    const first = codeThrown(() => group.sync('a'))
-    const later = Promise.all([group.sync('a'), group.sync('a'), group.sync('a')])
-    const other = group.sync('b')
-    expect(syncs.map(({ directory }) => directory)).to.deep.equal(['a', 'b'])
-    syncs[0]!.end.reject(Object.assign(new Error('io'), { code: 'EIO' }))
-    syncs[1]!.end.resolve()
-    expect(await first).to.equal('EIO')
-    await other
-    await tick()
-    expect(syncs).to.have.length(3)
-    syncs[2]!.end.resolve()
-    await later
-    const alone = group.sync('a')
-    expect(syncs).to.have.length(4)
-    syncs[3]!.end.resolve()
-    await alone
   })
 
   it('a pipeline keeps the order, its limits, and waits for what it began when its reader leaves', async () => {

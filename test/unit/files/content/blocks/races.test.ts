@@ -3,13 +3,14 @@ import { mkdtemp, rename, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { mock } from 'node:test'
-import { BlockFiles } from '../../../../../node/files/content/blocks/block-files.ts'
+import { beginTrial, endTrial } from '../../../../../node/base/host/trial.ts'
+import { OldFiles } from '../../../../../node/files/content/blocks/old-files.ts'
 import type { BlockStore } from '../../../../../node/files/content/blocks/index.ts'
 import { Packs } from '../../../../../node/files/content/blocks/packs.ts'
 import {
-  blockFiles,
   LARGE,
   openBlockStore,
+  plantFiles,
   randomBlocks,
   SMALL,
   startPacks,
@@ -25,6 +26,7 @@ describe('a block store that changes during a call', () => {
     mock.reset()
     await endScan()
     await store.close()
+    await endTrial()
     await rm(path, { recursive: true })
   })
 
@@ -34,16 +36,18 @@ describe('a block store that changes during a call', () => {
   }
 
   /** The scan for files without a row waits for `endScan`. */
-  async function reopenWithoutIndex(): Promise<void> {
-    await store.close()
-    await rm(join(path, 'index'), { recursive: true })
-    const [{ list }, allowed] = [BlockFiles.prototype, Promise.withResolvers<void>()]
-    mock.method(BlockFiles.prototype, 'list', async function* () {
+  async function openWithOldFile() {
+    const [block] = await randomBlocks(1, LARGE)
+    const [file] = await plantFiles(path, [block])
+    beginTrial({})
+    const [{ list }, allowed] = [OldFiles.prototype, Promise.withResolvers<void>()]
+    mock.method(OldFiles.prototype, 'list', async function* () {
       await allowed.promise
       yield* list.call(this)
     })
     store = await openBlockStore(path)
     endScan = () => (allowed.resolve(), store.count())
+    return { cid: block.cid, file }
   }
 
   /** Runs the work between the next read of a row and its answer. */
@@ -56,16 +60,13 @@ describe('a block store that changes during a call', () => {
   }
 
   it('has a file that gets its row during the lookup', async () => {
-    const [cid] = await openWith(1, LARGE)
-    await reopenWithoutIndex()
+    const { cid } = await openWithOldFile()
     interruptLookup(endScan)
     assert.equal(await store.has(cid), true)
   })
 
   it('has a file again that was away while the scan ended', async () => {
-    const [cid] = await openWith(1, LARGE)
-    const [[file], away] = [await blockFiles(path), join(path, 'away')]
-    await reopenWithoutIndex()
+    const [{ cid, file }, away] = [await openWithOldFile(), join(path, 'away')]
     await store.getByChecksum(cid)
     await rename(file, away)
     await assert.rejects(store.getByChecksum(cid), { code: 'E_BLOCK_CORRUPT' })

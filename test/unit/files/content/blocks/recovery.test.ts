@@ -1,7 +1,8 @@
 import { execFileSync } from 'node:child_process'
-import { cp, mkdir, mkdtemp, open, readdir, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, open, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { mock } from 'node:test'
 import { FsBlockstore } from 'blockstore-fs'
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
@@ -73,44 +74,15 @@ describe('BlockStore after what can happen to it', () => {
       .and.not.include('.cut-off.data.tmp')
   })
 
-  it('finds a file whose row a crash took, removes an unfinished one, and counts both once', async () => {
-    const store = await openStore(path)
-    const blocks = [...(await randomBlocks(3, LARGE)), ...(await randomBlocks(3, SMALL))]
-    await putAll(store, blocks)
-    // As a crash leaves it: the copy was never closed.
-    const crashed = join(dirname(path), 'crashed')
-    await cp(path, crashed, { recursive: true })
-    const [orphan] = await randomBlocks(1, LARGE)
-    await putAll(store, [orphan!])
-    for (const file of await blockFiles(path)) {
-      await mkdir(dirname(file.replace(path, crashed)), { recursive: true })
-      await cp(file, file.replace(path, crashed))
-    }
-    await writeFile(join(crashed, 'unfinished', '7'), 'half')
-    const again = await openStore(crashed)
-    await expectHeld(again, [...blocks, orphan!])
-    expect(await readdir(join(crashed, 'unfinished'))).to.deep.equal([])
-    await again.close()
-    const last = await openStore(crashed)
-    expect([await last.count(), await last.usedBytes()]).to.deep.equal([7, 4 * LARGE + 3 * SMALL])
-    await expectHeld(last, [...blocks, orphan!])
-  })
-
   it('stops at a failed sync: nothing more is acknowledged, what was there is still read', async () => {
     const fatal: unknown[] = []
     const store = await openStore(path, { onFatal: (error) => fatal.push(error.code) })
     const [before, during, after] = await randomBlocks(3, LARGE)
     await putAll(store, [before!])
     const handle = await open(path, 'r')
-    const prototype = Object.getPrototypeOf(handle) as { sync: () => Promise<void> }
+    mock.method(Object.getPrototypeOf(handle), 'datasync', () => Promise.reject(new Error('EIO')), { times: 1 })
     await handle.close()
-    const { sync } = prototype
-    prototype.sync = () => Promise.reject(Object.assign(new Error('EIO: i/o error, fsync'), { code: 'EIO' }))
-    try {
-      expect(await codeThrown(() => store.put(during!.cid, during!.bytes))).to.equal('E_STORAGE_SYNC')
-    } finally {
-      prototype.sync = sync
-    }
+    expect(await codeThrown(() => store.put(during!.cid, during!.bytes))).to.equal('E_STORAGE_SYNC')
     expect(await codeThrown(() => store.put(after!.cid, after!.bytes))).to.equal('E_STORAGE_SYNC')
     expect(await codeThrown(() => store.delete(before!.cid))).to.equal('E_STORAGE_SYNC')
     expect(fatal).to.deep.equal(['E_STORAGE_SYNC'])
@@ -162,7 +134,7 @@ describe('BlockStore after what can happen to it', () => {
     for (const [kind, size] of [
       ['small', SMALL * 20],
       ['packed', SMALL * 100],
-      ['file', LARGE],
+      ['large', LARGE],
     ] as const) {
       inFull.it(
         `refuses ${kind} blocks when it is full, keeps the others, and goes on when there is room`,
@@ -211,7 +183,7 @@ describe('BlockStore after what can happen to it', () => {
     await putAll(store, await randomBlocks(2, LARGE))
     for (const entry of await readdir(path, { recursive: true, withFileTypes: true })) {
       const { mode } = await stat(join(entry.parentPath, entry.name))
-      if (entry.isDirectory() || entry.name.endsWith('.data')) expect(mode & 0o077, entry.name).to.equal(0)
+      if (entry.isDirectory() || entry.name.endsWith('.pack')) expect(mode & 0o077, entry.name).to.equal(0)
     }
   })
 })

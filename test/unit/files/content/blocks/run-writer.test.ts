@@ -4,12 +4,12 @@ import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { randomBlocks } from '../../../../helpers/content/block-peers.ts'
 import { codeThrown } from '../../../../helpers/content/content-node.ts'
 
-describe('a run of blocks whose files fail', () => {
+describe('a run of blocks whose writes fail', () => {
   it('reports a failed sync before any other failure, and names the blocks that were stored', async () => {
     const failures = [new CodedError('E_DISK_FULL', 'no room'), new CodedError('E_STORAGE_SYNC', 'not kept')]
+    const commit = async () => void (failures.length > 0 && (await Promise.reject(failures.shift())))
     const writer = new RunWriter({
-      files: { write: () => Promise.reject(failures.shift()) } as never,
-      packs: () => ({ totals: { bytes: 0 }, commit: async () => undefined }) as never,
+      packs: () => ({ totals: { bytes: 0 }, commit }) as never,
       room: { write: (_: number, write: () => unknown) => write() } as never,
       quotaBytes: Infinity,
       onCommitted() {},
