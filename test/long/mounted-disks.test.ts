@@ -56,6 +56,9 @@ describe('a member whose blocks lie on a small disk of their own', function () {
 
   it('is replaced while the disk is read-only', async () => {
     assert.equal(await pinAtB(), 'ab')
+    // A start has no pack open.
+    await cell.end('b')
+    await cell.run('b')
     mount('-o', 'remount,bind,ro', blocks)
     assert.equal(await pinAtB(), 'ac')
     assert.match((await cell.stage.kairos('b', ['doctor'])).stdout, /BAD +block writes.*EROFS/)

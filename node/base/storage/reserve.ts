@@ -6,8 +6,11 @@ import { marginOf, setAside, spaceAt, type DiskSpace } from './disk-room.ts'
 
 const RESERVE_FILE = 'reserve'
 const MAX_BYTES = 67_108_864
-/** LevelDB may rewrite the whole of a small database at once, so a small disk with the cell's state needs a large share. */
-const SHARES = { state: 1 / 2, other: 1 / 16 }
+/**
+ * LevelDB may rewrite the whole of a small database at once, so a small disk with the cell's state needs a large share. On
+ * another disk, half of the reserve must let the index of the blocks reopen, or no block could be deleted.
+ */
+const SHARES = { state: 1 / 2, other: 1 / 6 }
 /** A disk with more free space gets no reserve, so most nodes never write one. */
 const PLENTY_BYTES = 4_294_967_296
 const CHUNK_BYTES = 1_048_576

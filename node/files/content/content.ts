@@ -113,6 +113,7 @@ class ContentService implements Content {
       onReplaced: (cid) => this.health.damage.noteDamaged(cid, `the stored block ${cid} was damaged and is replaced`),
       onDirectoryGone: () => this.health.searchMissing(),
       onIndexLost: (packs) => logError(`the block store has lost its index, and rebuilds it from its packs (${packs})`),
+      onMigrationFailed: (error) => log.error('some blocks stay in their old files until the next start - %e', error),
       onIndexDamaged: (error) => log.error('the index of the block store is damaged and is rebuilt - %e', error),
       ...(init.onFatal !== undefined && { onFatal: init.onFatal }),
     })

@@ -148,7 +148,7 @@ export const gcRow = z
     removed: count,
     removedBytes: bytes.exactOptional().describe('Size of the removed blocks, which no longer count towards the quota'),
     freedBytes: bytes.describe(
-      'Space that was returned to the disk. That of small blocks returns when their pack is rewritten',
+      'Space that was returned to the disk. That of a block returns when its pack is rewritten or removed',
     ),
     spared: count.describe(
       'Unpinned blocks that are in use: by an `add` or a pin in progress, or by epochs that are not pinned yet',

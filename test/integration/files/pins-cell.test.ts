@@ -98,7 +98,7 @@ describe('the pinset of a cell of real nodes', () => {
   })
 
   it('a pin that is removed is freed by gc on all three, and nothing else is', async () => {
-    const freed = async () => Promise.all(FULL.map(async (name) => (await nodes.gc(name)).freedBytes))
+    const freed = async () => Promise.all(FULL.map(async (name) => (await nodes.gc(name)).removedBytes))
     const used = async () => Promise.all(FULL.map(async (name) => (await nodes.repo(name)).usedBytes))
     await freed()
     const before = await used()

@@ -341,7 +341,7 @@ export class BlockStorage {
           this.#failedWrites += 1
           throw error
         })
-      if (known?.packed === false) await this.#files.remove(cid.multihash).catch(ignoreDiskError)
+      if (known?.packed === false) await this.#files.remove(cid.multihash).catch(() => (this.#strays.mayAppear = true))
       const wasUnreadable = this.#unreadable.delete(textOf(cid.multihash))
       if (known !== undefined && !wasUnreadable) this.#init.onReplaced?.(cid)
       this.#init.onStored(cid)
@@ -464,7 +464,11 @@ export class BlockStorage {
       const adopt = (multihash: MultihashDigest) => this.#strays.adopt(multihash)
       await migrateFiles({ path: this.#init.path, files: this.#files, packs, lock, read, adopt }, signal)
     }
-    this.#migrating = this.#migrating.then(migrate).catch(() => undefined)
+    this.#migrating = this.#migrating.then(migrate).catch((error: unknown) => {
+      // A file may be left beside its block's record, and must go when the block is deleted.
+      this.#strays.mayAppear = true
+      if (!signal.aborted) this.#init.onMigrationFailed?.(error)
+    })
   }
 
   /** Gives each file a row; tried again by the next caller when it fails. */

@@ -1,8 +1,8 @@
 import type { CID } from 'multiformats/cid'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { roomFor } from '../../../base/storage/disk-room.ts'
-import { MAX_BLOCK_BYTES } from '../constants.ts'
 import type { OldFiles } from './old-files.ts'
 import type { Packs } from './packs.ts'
 import { cidOf } from './row.ts'
@@ -25,13 +25,16 @@ export interface MigrationInit {
 
 /**
  * Moves the blocks that lie in files of their own into packs, and rests for half of the time. A file goes only after its
- * block is durable in a pack, so a crash leaves at worst both. The next start goes on with whatever is left.
+ * block is durable in a pack, so a crash leaves at worst both. The next start goes on with whatever is left. The
+ * oldest files go first, so that the blocks of one pin share their packs, which a collection can then remove whole.
  */
 export async function migrateFiles(init: MigrationInit, signal: AbortSignal): Promise<void> {
   const some: MultihashDigest[] = []
-  for await (const multihash of init.files.list()) {
+  for await (const multihash of init.files.listByAge()) {
+    if (signal.aborted) return
     // The files free as much as the packs take, so the move may use the room that content must leave.
-    if (signal.aborted || (some.length === 0 && roomFor('databases', init.path) < AT_ONCE * MAX_BLOCK_BYTES)) return
+    if (some.length === 0 && roomFor('databases', init.path) < 0)
+      throw new CodedError('E_DISK_FULL', 'the disk is full')
     if (some.push(multihash) < AT_ONCE) continue
     const begunMs = performance.now()
     await allEnded(some.splice(0).map((one) => move(one, init)))

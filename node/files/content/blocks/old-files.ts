@@ -12,6 +12,8 @@ import { syncFailed } from './refusals.ts'
 import { isGone } from './store-directory.ts'
 
 const EXTENSION = '.data'
+/** Sorting so many names takes about 30 MB. */
+const SORTED_AT_ONCE = 131_072
 const SHARD = /^[A-Z2-7]{2}$/
 /** Matches the files that an interrupted write has left. */
 const UNFINISHED = /^\..*\.tmp$/
@@ -89,6 +91,22 @@ export class OldFiles {
         if (multihash !== undefined) yield multihash
         else if (UNFINISHED.test(name)) await rm(join(directory, name), { force: true })
       }
+  }
+
+  /** As `list`, in the order in which the files were written. Each pass over the directories finds the next ones. */
+  async *listByAge(atOnce = SORTED_AT_ONCE): AsyncGenerator<MultihashDigest> {
+    for (let after = ''; ;) {
+      let next: string[] = []
+      for await (const multihash of this.list()) {
+        const stats = await stat(this.#place(multihash).file).catch(() => undefined)
+        const key = `${String(Math.max(0, Math.floor(stats?.mtimeMs ?? 0))).padStart(16, '0')} ${base32upper.encode(multihash.bytes)}`
+        if (key > after && next.push(key) === 2 * atOnce) next = next.sort().slice(0, atOnce)
+      }
+      next = next.sort().slice(0, atOnce)
+      for (const key of next) yield decodeName(key.split(' ')[1] + EXTENSION)!
+      if (next.length < atOnce) return
+      after = next.at(-1)!
+    }
   }
 
   async removeEmptyDirectories(): Promise<void> {

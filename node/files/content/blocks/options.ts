@@ -29,6 +29,8 @@ export interface BlockStoreInit {
   onDirectoryGone?: () => void
   /** Called when `open` finds the index damaged and rebuilds it. */
   onIndexDamaged?: (error: unknown) => void
+  /** Called when the files of an earlier release stop moving into packs until the next start. */
+  onMigrationFailed?: (error: unknown) => void
   /** Called before `open` reads all packs into a new index. */
   onIndexLost?: (packs: number) => void
 }

@@ -7,7 +7,7 @@ import { isLarge, isPaged } from './large-records.ts'
 import { OpenPack, type PackKind } from './open-pack.ts'
 import type { PackFiles } from './pack-files.ts'
 import type { Range } from './pack-format.ts'
-import { scanHeaders, scanPack } from './pack-scan.ts'
+import { scanHeaders, scanPack, type Scan } from './pack-scan.ts'
 import { PackWriter, type PackLedger } from './pack-writer.ts'
 import { ignoreDiskError } from './refusals.ts'
 import { isSamePlace, type Row } from './row.ts'
@@ -17,8 +17,8 @@ const PACKS_FROM_BYTES = 8_388_608
 const MAX_PENDING_ROWS = 1024
 /** Packs are numbered by the tenths of a second since 2026, as long as a name of ten digits has room for that. */
 const NUMBERS = { fromMs: Date.UTC(2026, 0), stepMs: 100, highest: 9e9 }
-/** No more packs than these can have been open at a crash. */
-const MAX_OPEN_PACKS = 4
+/** No more packs of large blocks than these can have been unsynced at a crash. */
+const MAX_OPEN_PACKS = 3
 const NOTHING: Totals = { bytes: 0, blocks: 0 }
 
 /** A block counts with a usual header, so that an empty one keeps its pack too. Padding counts neither as live nor as dead. */
@@ -76,8 +76,8 @@ export class Packs {
     try {
       await this.#begin()
       const packs = [...new Set([...this.entries.keys(), ...(await this.files.list())])].sort((a, b) => a - b)
-      for (const [at, pack] of packs.entries())
-        await this.#replay((this.#lastPack = pack), at >= packs.length - MAX_OPEN_PACKS)
+      const newest = await this.#findNewestLarge(packs.filter((pack) => !this.entries.has(pack)))
+      for (const pack of packs) await this.#replay((this.#lastPack = pack), newest.has(pack))
       await this.#flush().catch(ignoreDiskError)
     } catch (error) {
       throw this.#explain(error)
@@ -306,6 +306,20 @@ export class Packs {
     this.#changedPacks.clear()
   }
 
+  async #findNewestLarge(packs: readonly number[]): Promise<Set<number>> {
+    const found = new Set<number>()
+    for (const pack of packs.toReversed())
+      if (found.size < MAX_OPEN_PACKS && (await scanHeaders(this.files, pack))) found.add(pack)
+    return found
+  }
+
+  /** @returns undefined if a block has a row already, which no unchecked copy may replace */
+  async #scanNewHeaders(pack: number): Promise<Scan | undefined> {
+    const scan = await scanHeaders(this.files, pack)
+    const rows = await Promise.all(scan?.records.map(({ cid }) => this.row(cid.multihash.bytes)) ?? [])
+    return rows.some(Boolean) ? undefined : scan
+  }
+
   /** @param mayBeTorn - whether the blocks must be hashed even if a new index finds all their headers */
   async #replay(pack: number, mayBeTorn: boolean): Promise<void> {
     const known = this.entries.get(pack)
@@ -317,7 +331,7 @@ export class Packs {
     if (known !== undefined && known.indexed === undefined && known.unread.length === 0) return
     const [entry, stamp] = [this.#edit(pack), this.files.stamp(pack)]
     const ranges: Range[] = entry.indexed === undefined ? entry.unread : [[entry.indexed, Number.MAX_SAFE_INTEGER]]
-    const headers = known === undefined && !mayBeTorn ? await scanHeaders(this.files, pack) : undefined
+    const headers = known === undefined && !mayBeTorn ? await this.#scanNewHeaders(pack) : undefined
     const { records, gaps, length, isWhole } = headers ?? (await scanPack(this.files, pack, ranges))
     // After a kill, they may be only in the kernel's cache.
     if (records.length > 0) await this.files.settle(pack)

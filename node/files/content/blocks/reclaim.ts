@@ -14,6 +14,8 @@ const [USUAL_SHARE, THOROUGH_SHARE] = [1 / 4, 1 / 16]
 const TIGHT_BYTES = 33_554_432
 /** The open pack is usually not sealed for less. */
 const LEAST_BYTES = 1_048_576
+/** A move leaves as much free as it takes, but no more than this. */
+const SPARE_BYTES = 8_388_608
 const MOVED_AT_ONCE = 256
 
 export interface ReclaimOptions {
@@ -96,7 +98,7 @@ async function reclaimPack(
 }
 
 function canMove({ files }: Packs, { live }: PackEntry): boolean {
-  return spaceAt(files.directory).free > 2 * live
+  return spaceAt(files.directory).free > live + Math.min(live, SPARE_BYTES)
 }
 
 async function move({ packs, lock }: PackKeeper, records: PackRecord[]): Promise<void> {

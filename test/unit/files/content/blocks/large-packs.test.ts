@@ -128,7 +128,7 @@ describe('large blocks in packs', () => {
     await sweep([])
     assert.deepEqual([reads.callCount(), await asksForCheck()], [0, false])
     await restart(() => rm(join(path, 'index'), { recursive: true }))
-    assert.equal(reads.callCount(), 4)
+    assert.equal(reads.callCount(), 3)
     await expectExactly(blocks)
   })
 

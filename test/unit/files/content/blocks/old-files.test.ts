@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cp, mkdtemp, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises'
+import { cp, mkdtemp, readdir, rename, rm, truncate, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { mock } from 'node:test'
@@ -65,6 +65,16 @@ describe('the files of single blocks that earlier releases stored', () => {
     await start()
     await expectExactly(blocks)
     assert.ok((await store.list({ limit: 20 })).some(({ cid }) => cid.equals(CID.createV1(DAG_PB, multihash))))
+  })
+
+  it('move in the order in which they were written, however many passes that takes', async () => {
+    for (const [at, file] of files.entries()) await utimes(file, 1, at + 1)
+    const listed = await Array.fromAsync(new OldFiles(path).listByAge(2), ({ bytes }) => bytes.join())
+    assert.deepEqual(
+      listed,
+      blocks.map(({ cid }) => cid.multihash.bytes.join()),
+    )
+    await start()
   })
 
   it('are reported if they are damaged, and leave other files alone', async () => {
