@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { cp, mkdir, rename, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { RealCell } from '../helpers/cell/cell.ts'
 import { PinNodes } from '../helpers/content/pin-nodes.ts'
 import { eventually } from '../helpers/processes.ts'
@@ -55,10 +55,7 @@ describe('a member whose blocks lie on a small disk of their own', function () {
     )
 
   it('is replaced while the disk is read-only', async () => {
-    assert.equal(await pinAtB(), 'ab')
-    // A start has no pack open.
-    await cell.end('b')
-    await cell.run('b')
+    // The store has no pack yet, which would be open for writing.
     mount('-o', 'remount,bind,ro', blocks)
     assert.equal(await pinAtB(), 'ac')
     assert.match((await cell.stage.kairos('b', ['doctor'])).stdout, /BAD +block writes.*EROFS/)
@@ -67,7 +64,13 @@ describe('a member whose blocks lie on a small disk of their own', function () {
   })
 
   it('removes unpinned blocks when the disk is full to its last byte', async () => {
-    await nodes.add('b', randomBytes(16 * MIB))
+    await eventually('the node has its reserve', async () =>
+      stat(`${blocks}/reserve`).then(
+        ({ size }) => size > 5 * MIB,
+        () => false,
+      ),
+    )
+    await nodes.add('b', randomBytes(12 * MIB))
     await fill()
     assert.equal(await pinAtB(2 * MIB), 'ab')
   })

@@ -20,6 +20,7 @@ import { sharedContent } from '../../files/shared-content/feature.ts'
 import { isForMesh, rootsChangedBy } from '../../files/pins/marks/grants.ts'
 import type { Agreeing } from './consensus.ts'
 import type { Runtime } from './runtime.ts'
+import { keepReserves } from './storage.ts'
 import type { EarlyContext } from '../../base/host/node-context.ts'
 
 /** A search dials at most this many nodes that might hold the content. */
@@ -74,6 +75,7 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
         transferred: (what, blocks, bytes) => pinCounts.transferred(what, blocks, bytes),
       },
       onFatal: runtime.fatal,
+      useReserve: () => keepReserves(runtime),
     })
   })
   return runtime.late.content

@@ -126,7 +126,7 @@ export async function startMarks({ life, paths, config, scheduler }: Runtime): P
   )
 }
 
-async function keepReserves({ paths, main }: Runtime, options?: { isStarting: boolean }): Promise<void> {
+export async function keepReserves({ paths, main }: Runtime, options?: { isStarting: boolean }): Promise<void> {
   const releasedBytes = await adjustReserves([dirname(paths.data), paths.root, paths.blocks, paths.memory], options)
   if (releasedBytes > 0)
     main.warn('the disk is full, so the node uses its reserve; delete something now (docs/operate/recovery.md)', {

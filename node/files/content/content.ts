@@ -93,6 +93,7 @@ class ContentService implements Content {
       maxBlockBytes,
       makeRoom: async () => (await this.local.makeRoom()) || ((await this.#yielding?.free()) ?? false),
       pinnedBytes: (cid) => this.local.pinnedBytes(cid),
+      useReserve: init.useReserve,
       witness: init.healthRecords,
       now: init.now ?? machineTime,
       onReturned: (cid) => {

@@ -50,6 +50,8 @@ export interface ContentInit {
   log: ComponentLogger
   /** The disk of the blocks can no longer be trusted: stop the node. */
   onFatal?: (error: CodedError) => void
+  /** Gives up a part of the node's reserve if the disk is full. */
+  useReserve?: () => Promise<void>
   /** What other members may do with the blocks here; nobody pushes when absent. */
   members?: Omit<MemberPorts, 'lease'>
   search?: SearchPorts

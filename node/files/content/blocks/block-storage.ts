@@ -251,29 +251,20 @@ export class BlockStorage {
 
   /** One batch for all. @param cids - must be distinct blocks. @returns the bytes that this frees outside the packs */
   deleteAll(cids: readonly CID[]): Promise<number> {
-    return this.#write(cids, async () => {
+    const findStored = async () => {
       const found = await Promise.all(
         cids.map(async ({ multihash }) => ({ multihash, row: await this.#row(multihash) })),
       )
-      const stored = found.flatMap(({ multihash, row }) => (row === undefined ? [] : [{ multihash, row }]))
-      return this.#discard(stored).catch(async (error: unknown) => {
-        const freedBytes = codeOf(error) === 'E_DISK_FULL' ? await this.#removeFilesFirst(stored) : 0
-        return freedBytes > 0 ? freedBytes : Promise.reject(error)
+      return found.flatMap(({ multihash, row }) => (row === undefined ? [] : [{ multihash, row }]))
+    }
+    return this.#write(cids, async () => {
+      return this.#discard(await findStored()).catch(async (error: unknown) => {
+        if (codeOf(error) !== 'E_DISK_FULL') throw error
+        // The index needs room to note a deletion. The failed commit may have reached it, so the rows are read again.
+        await this.#init.useReserve?.()
+        return this.#discard(await findStored())
       })
     })
-  }
-
-  /**
-   * The index needs room to note a removal. If the files free too little for that, their rows wait for the next sweep.
-   *
-   * @returns the bytes of the files
-   */
-  async #removeFilesFirst(blocks: readonly { multihash: MultihashDigest; row: Row }[]): Promise<number> {
-    const files = blocks.filter(({ multihash, row }) => !row.packed && !this.#unreadable.has(textOf(multihash)))
-    for (const { multihash } of files) this.#unreadable.add(textOf(multihash))
-    await Promise.all(files.map(({ multihash }) => this.#files.remove(multihash)))
-    await this.#discard(blocks).catch(ignoreDiskError)
-    return files.reduce((sum, { row }) => sum + row.bytes, 0)
   }
 
   reclaim(options: ReclaimOptions): Promise<boolean> {

@@ -8,6 +8,8 @@ export interface BlockStoreInit {
   quotaBytes: number
   /** Called when a block does not fit into the quota or on the disk. @returns whether there is more room now */
   makeRoom?: () => Promise<boolean>
+  /** Called when the disk has no room even to note a deletion. */
+  useReserve?: (() => Promise<void>) | undefined
   /** The size limit of new blocks, at most 2 MiB. */
   maxBlockBytes: number
   /** The size of a block that a pin holds, or undefined for any other block. */
