@@ -7,6 +7,8 @@ const DIRECT_FROM_BYTES = 262_144
 const STREAM = { bytes: 8 * 1_048_576, pauseMs: 1000 }
 /** A disk is slow if it stays below this speed over so many direct calls. It is tried again after a while. */
 const SPEED = { calls: 32, bytesPerMs: 100_000, retryMs: 60_000 }
+/** On a disk above this speed, filling the cache costs as much as so many direct reads lose, so it waits for those. */
+const FAST = { bytesPerMs: 500_000, reads: 3 }
 /** The blocks that were read last, about as many as a page cache can hold. */
 const MAX_KNOWN_BLOCKS = 8192
 
@@ -23,8 +25,9 @@ interface Access {
  */
 export class PageCache {
   readonly #now: () => number
-  /** The oldest comes first. */
-  readonly #known = new Set<string>()
+  /** Counts the direct reads of each block, and is infinite for a cached one. The oldest comes first. */
+  readonly #known = new Map<string, number>()
+  #directReads = 1
   #directFromMs = Infinity
   #stream = { bytes: 0, atMs: -Infinity }
   #readWork: () => DiskWork | undefined = () => undefined
@@ -58,11 +61,13 @@ export class PageCache {
     const atMs = this.#now()
     this.#stream = { bytes: bytes + (atMs - this.#stream.atMs < STREAM.pauseMs ? this.#stream.bytes : 0), atMs }
     if (this.#stream.bytes === bytes) this.#measuring = undefined
-    const isKnown = names.filter((name) => this.#known.delete(name)).length > 0
-    const isDirect = !isKnown && this.#stream.bytes > STREAM.bytes && atMs >= this.#directFromMs
-    // A block that was written directly is not cached, and its first read is no repetition.
-    if (kind === 'read' || !isDirect) for (const name of names) this.#known.add(name)
-    while (this.#known.size > MAX_KNOWN_BLOCKS) this.#known.delete(this.#known.values().next().value!)
+    const reads = Math.max(...names.map((name) => this.#known.get(name) ?? 0))
+    const isDirect = reads < this.#directReads && this.#stream.bytes > STREAM.bytes && atMs >= this.#directFromMs
+    for (const name of names) {
+      this.#known.delete(name)
+      if (kind === 'read' || !isDirect) this.#known.set(name, isDirect ? reads + 1 : Infinity)
+    }
+    while (this.#known.size > MAX_KNOWN_BLOCKS) this.#known.delete(this.#known.keys().next().value!)
     return isDirect
   }
 
@@ -72,7 +77,9 @@ export class PageCache {
     if (++this.#measuring.calls <= SPEED.calls) return
     const [{ before }, now] = [this.#measuring, this.#readWork()]
     this.#measuring = undefined
-    if (before && now && now.bytes - before.bytes < SPEED.bytesPerMs * (now.busyMs - before.busyMs))
-      this.#directFromMs = this.#now() + SPEED.retryMs
+    if (!before || !now) return
+    const [bytes, busyMs] = [now.bytes - before.bytes, now.busyMs - before.busyMs]
+    if (bytes < SPEED.bytesPerMs * busyMs) this.#directFromMs = this.#now() + SPEED.retryMs
+    this.#directReads = bytes > FAST.bytesPerMs * busyMs ? FAST.reads : 1
   }
 }

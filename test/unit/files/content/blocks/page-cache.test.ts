@@ -34,10 +34,15 @@ onLinux('the choice of direct I/O', () => {
     expect(await move('write', 'b', 8)).to.equal(0)
   })
 
-  it('leaves repeated reads to the cache', async () => {
-    const { move } = cacheOn(XFS)
-    await move('write', 'a', 100)
-    expect([await move('read', 'a', 100), await move('read', 'a', 100)]).to.deep.equal([92, 0])
+  it('leaves repeated reads to the cache, and later if the disk is fast', async () => {
+    for (const [callMs, expected] of [
+      [5, [92, 0, 0, 0]],
+      [1, [92, 92, 92, 0]],
+    ] as const) {
+      const { move } = cacheOn(XFS, callMs)
+      await move('write', 'a', 100)
+      for (const direct of expected) expect(await move('read', 'a', 100)).to.equal(direct)
+    }
   })
 
   it('keeps the cache on other file systems', async () => {
