@@ -26,8 +26,6 @@ export const MAX_WANT_STREAMS = 256
 
 /** Pushed and not yet acknowledged, on one stream. */
 export const PUSH_WINDOW_BYTES = 4_194_304
-/** The window on a stream with the newest protocol of lanes. */
-export const WIDE_PUSH_WINDOW_BYTES = 33_554_432
 /** While so many pushed bytes of all streams wait for the store, no stream is read. */
 export const MAX_UNSTORED_PUSHED_BYTES = 67_108_864
 export const PUSH_WINDOW_BLOCKS = 1_024

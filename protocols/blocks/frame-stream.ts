@@ -1,13 +1,12 @@
 import type { Stream } from '@libp2p/interface'
 import { encode as varint } from 'uint8-varint'
 import { Uint8ArrayList } from 'uint8arraylist'
-import { LANE_PROTOCOLS } from '../lane/constants.ts'
 import { anySignal } from '../shared/any-signal.ts'
 import { drained } from '../shared/drain.ts'
 import { CodedError } from '../shared/errors.ts'
 import { refusalOf } from '../shared/fields.ts'
 import { answerCodec } from './codec.ts'
-import { PUSH_WINDOW_BYTES, REFUSAL_LINGER_MS, STALL_MS, WIDE_PUSH_WINDOW_BYTES } from './constants.ts'
+import { PUSH_WINDOW_BYTES, REFUSAL_LINGER_MS, STALL_MS } from './constants.ts'
 
 /** Hands one frame to the stream. @returns false when the peer is slower than we are */
 export function sendFrame(stream: Stream, parts: readonly Uint8Array[]): boolean {
@@ -52,7 +51,7 @@ export async function refuse(stream: Stream, error: unknown): Promise<void> {
   await closed
 }
 
-/** The bytes that may be pushed on a stream and not yet acknowledged. */
-export function pushWindowOf({ protocol }: Stream): number {
-  return protocol === LANE_PROTOCOLS[0] ? WIDE_PUSH_WINDOW_BYTES : PUSH_WINDOW_BYTES
+/** The bytes that may be pushed on a stream and not yet acknowledged. The protocol of the stream may allow more. */
+export function pushWindowOf(stream: Stream & { pushWindowBytes?: number | undefined }): number {
+  return stream.pushWindowBytes ?? PUSH_WINDOW_BYTES
 }

@@ -83,14 +83,13 @@ class ContentService implements Content {
 
   constructor(init: ContentInit) {
     this.#init = init
-    const maxBlockBytes = Math.min(init.limits.maxBlockBytes ?? MAX_BLOCK_BYTES, MAX_BLOCK_BYTES)
     const log = init.log.forComponent('kairos:content')
     const logError = (text: string): void => log.error('%s', text)
     const reportDamage = limitDamageReports(logError)
     this.#store = new BlockStore({
       path: init.blocksPath,
       quotaBytes: init.limits.quotaBytes,
-      maxBlockBytes,
+      maxBlockBytes: Math.min(init.limits.maxBlockBytes ?? MAX_BLOCK_BYTES, MAX_BLOCK_BYTES),
       makeRoom: async () => (await this.local.makeRoom()) || ((await this.#yielding?.free()) ?? false),
       pinnedBytes: (cid) => this.local.pinnedBytes(cid),
       useReserve: init.useReserve,

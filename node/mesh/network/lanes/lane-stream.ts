@@ -1,7 +1,7 @@
 import type { AbortOptions, Stream } from '@libp2p/interface'
 import { AbstractStream, type SendResult } from '@libp2p/utils'
 import type { Uint8ArrayList } from 'uint8arraylist'
-import { WORTH_BYTES } from '../../../../protocols/lane/constants.ts'
+import { LANE_PROTOCOLS, PUSH_WINDOW_BYTES, WORTH_BYTES } from '../../../../protocols/lane/constants.ts'
 import { CONTROL, controlCodec, type Control, type Offer } from '../../../../protocols/lane/index.ts'
 import { drained } from '../../../../protocols/shared/drain.ts'
 import { asError, CodedError } from '../../../../protocols/shared/errors.ts'
@@ -20,6 +20,7 @@ export type LaneSource =
 
 /** A stream of blocks that begins on libp2p and moves to a lane. Each `send` must hand it whole frames. */
 export class LaneStream extends AbstractStream implements FramedStream {
+  readonly pushWindowBytes = this.protocol === LANE_PROTOCOLS[0] ? PUSH_WINDOW_BYTES : undefined
   readonly #inner: Stream
   readonly #source: LaneSource
   readonly #closed = new AbortController()
