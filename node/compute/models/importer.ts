@@ -5,6 +5,7 @@ import * as raw from 'multiformats/codecs/raw'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { createHash } from 'node:crypto'
 import { countBuffers } from '../../base/host/heap.ts'
+import { mendWideNumbers } from '../../files/content/index.ts'
 import { corrupt, type Header } from './formats/header.ts'
 import { readHeader } from './formats/parse.ts'
 import type { ModelFile } from './types.ts'
@@ -131,6 +132,7 @@ export class Importer {
   }
 
   async #node(data: UnixFS, Links: dagPb.PBLink[], size: number): Promise<Stored> {
+    mendWideNumbers()
     const bytes = dagPb.encode(dagPb.prepare({ Data: data.marshal(), Links }))
     const dagSize = Links.reduce((sum, { Tsize = 0 }) => sum + Tsize, bytes.length)
     return { cid: await this.#store(dagPb.code, bytes), size, dagSize }

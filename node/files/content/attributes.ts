@@ -4,12 +4,14 @@ import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { writer } from 'protons-runtime'
 import type { BlockSink, FileAttributes } from './types.ts'
+import { mendWideNumbers } from './wide-numbers.ts'
 
 /** The tags of protobuf fields: two in the data of UnixFS, and two in its time. */
 const [MODE, MTIME, SECONDS, NANOSECONDS] = [0x38, 0x42, 0x08, 0x15]
 
 /** @param data - encoded UnixFS without attributes, whose fields come last */
 export function withAttributes(data: Uint8Array, { mode, mtime }: FileAttributes = {}): Uint8Array {
+  mendWideNumbers()
   const fields = writer()
   if (mode) fields.uint32(MODE).uint32(mode & 0o7777)
   if (mtime !== undefined) {

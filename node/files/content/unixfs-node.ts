@@ -7,6 +7,7 @@ import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { decodeName } from './file-names.ts'
 import { formatSeconds } from './file-times.ts'
 import type { FileAttributes } from './types.ts'
+import { isMiswritten, withoutWideSize } from './wide-numbers.ts'
 
 /** Numbers of protobuf fields: PBNode.Links, PBLink.Name, and the mode in the data of UnixFS. */
 const [LINKS, NAME, MODE] = [2, 2, 7]
@@ -106,9 +107,23 @@ function decodeDagPb(cid: CID, bytes: Uint8Array): { node: dagPb.PBNode; unixfs:
   try {
     const node = dagPb.decode(bytes)
     if (node.Data === undefined) throw new Error('no data')
-    return { node, unixfs: UnixFS.unmarshal(node.Data) }
+    return { node, unixfs: ungarbled(node) ?? UnixFS.unmarshal(node.Data) }
   } catch (cause) {
     throw notUnixFs(cid, messageOf(cause), cause)
+  }
+}
+
+/** The size of a file is also the sum of its parts, so it is left out where it may be garbled. */
+function ungarbled(node: dagPb.PBNode): UnixFS | undefined {
+  const data = node.Links.length > 1 ? withoutWideSize(node.Data!) : undefined
+  try {
+    const unixfs = data && UnixFS.unmarshal(data)
+    if (unixfs?.blockSizes.length !== node.Links.length || !isMiswritten(unixfs.fileSize())) return undefined
+    node.Data = data!
+    return unixfs
+  } catch {
+    // The size has another length, so it is sound.
+    return undefined
   }
 }
 
