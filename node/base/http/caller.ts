@@ -21,6 +21,8 @@ export interface Caller {
   tokenSigner?: string
   /** The rights of that token, which a node passes on with a call that it forwards. */
   rights?: readonly Right[]
+  /** The rights of that token before it was narrowed. */
+  issued?: readonly Right[]
   /** The member that makes the call, if it has come from another node. */
   peer?: Member
   /** Says whether a capability token allows this now. A caller without this function is limited only by `right`. */

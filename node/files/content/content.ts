@@ -255,7 +255,7 @@ class ContentService implements Content {
         const turn = told.then(() => stored).then(() => hooks.onBlock?.(cid, bytes))
         told = turn.catch(() => undefined)
         await turn
-        await guard?.noteSent(cid, signal)
+        await guard?.noteSent(cid, signal, { isAlone: options.car === true })
         return cid
       },
     }
@@ -265,6 +265,7 @@ class ContentService implements Content {
     const made = options.car === true ? importCar : addEntries
     try {
       for await (const { root, ...row } of coded(signal, made(entries, options, target))) {
+        if (options.isSelfContained === true) await guard?.noteSent(root, signal)
         // An archive brings its own links, so its watch decides whether it is complete.
         if (options.car !== true && built.push(root) === BUILT_BATCH) await this.built.add(built.splice(0))
         yield row

@@ -27,7 +27,7 @@ export interface DataGuard {
   noteSent(cid: CID, signal: AbortSignal, options?: { isAlone: boolean }): Promise<void>
   /** Whether the caller has added this root from bytes. */
   isOwn(root: CID, signal: AbortSignal): Promise<boolean>
-  /** The caller is about to follow a name whose versions somebody outside the cell chooses. */
+  /** The caller is about to follow or import a name whose versions somebody outside the cell chooses. */
   noteForeign(name: string, signal: AbortSignal): Promise<void>
 }
 

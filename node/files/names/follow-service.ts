@@ -26,6 +26,7 @@ import {
   outsideIpfs,
   publicMarks,
   publishesAll,
+  requireMayGive,
   requireOwnersRights,
   requirePublishable,
   setMarks,
@@ -155,8 +156,10 @@ async function follow(
   const wasWhole = publishesAll(cell.tree, key)
   if ((marks.public ?? wasWhole) && marks.outside !== true && marks.confirmPublic !== true && !isForeign) {
     // The version that the name still holds becomes public too.
-    for (const version of new Set([cid, wasWhole ? cid : (held ?? cid)]))
+    for (const version of new Set([cid, wasWhole ? cid : (held ?? cid)])) {
+      if (!wasWhole) await requireMayGive(node, version, signal, { act: 'publishing', path: key })
       await requirePublishable(node, version, signal)
+    }
   }
   // A mark that ends or limits the publication goes first, because the name is about to claim an unchecked version.
   if (wasWhole && (marks.public === false || marks.outside === true))

@@ -5,6 +5,7 @@ import { isNameOrLabel, parsePath } from '../../../protocols/shared/content-path
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { includesCell, joinAudiences, MESH, type Audience } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { callerOf } from '../../base/http/call-signals.ts'
 import type { Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
@@ -49,7 +50,7 @@ import type { Resolver } from './resolver.ts'
 import type { setName } from './routes.ts'
 import { KIND } from './sharing.ts'
 import { nameUpdate } from './version-commands.ts'
-import { authorOf, demandToWrite } from './writers.ts'
+import { authorOf, demandToWrite, mayReadSome } from './writers.ts'
 
 /** Content that a name waits for stays pinned this long if the node crashes meanwhile. */
 const WAITING_MS = 86_400_000
@@ -117,6 +118,7 @@ export async function moveName(
   // A share that has outlived an earlier name of this text must not pass to the new one.
   const audience = given ?? (was === null && before.length > 0 ? [] : undefined)
   await checkFollowers(node, caller, [[name, cid]], signal)
+  await requireMayName(node, { name, cid, text }, signal)
   const isForeign = isNameOrLabel(text) && isForeignName(cell.tree, resolver.nameIn(text))
   if ((audience ?? before).length > 0) await requireShareable(node, { text, path, cid, isForeign }, signal)
   const heldBack = await checkPublic(node, name, cid, path, signal)
@@ -322,7 +324,7 @@ async function requireShareable(
     throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${text} may lead to private content`, {
       hint: `check ${path}, and give that instead`,
     })
-  await requireMayGive(node, cid, signal)
+  await requireMayGive(node, cid, signal, { path: text })
   const risk = await sharingRisk(node, path, signal)
   if (risk === undefined) return
   throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${risk}`, {
@@ -347,6 +349,23 @@ async function checkPublic(
 }
 
 /**
+ * Whoever reads a name gets its new content: the public, other cells, or the caller itself by a prefix of `content.read`.
+ *
+ * @throws {CodedError} E_FORBIDDEN
+ */
+export async function requireMayName(
+  node: NodeContext,
+  { name, cid, text: path }: { name: string; cid: string; text?: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const { tree } = node.cellState!
+  const isRevert = namesOn(tree, cid, 'set').some((one) => one.name === name)
+  if (publishesAll(tree, `@${name}`)) await requireMayGive(node, cid, signal, { act: 'publishing', path })
+  if (!isRevert && mayReadSome(callerOf(signal))) await requireMayGive(node, cid, signal, { act: 'naming', path })
+  if (shares.get(tree, `${KIND}/${name}`) !== undefined) await requireMayGive(node, cid, signal, { path })
+}
+
+/**
  * A pin that follows a name gives up the old value, and publishes the new one if it is public. The caller has read the state.
  *
  * @throws {CodedError} E_FORBIDDEN
@@ -361,11 +380,8 @@ export async function checkFollowers(
   const cell = node.cellState!
   await requireModelRights(node, caller, changes, signal)
   // Whoever moves a shared name shares the new content.
-  for (const [name, cid] of changes) {
-    if (shares.get(cell.tree, `${KIND}/${name}`) === undefined) continue
+  if (changes.some(([name]) => shares.get(cell.tree, `${KIND}/${name}`) !== undefined))
     demand(caller, 'share.write', ALL_RESOURCES)
-    await requireMayGive(node, cid, signal)
-  }
   if (mayAccess(caller, 'pin.public', ALL_RESOURCES)) return
   for (const [name, cid] of changes)
     if (publishesAll(cell.tree, `@${name}`) && !isWhollyPublic(cell.tree, cid))

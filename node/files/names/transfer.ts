@@ -13,6 +13,7 @@ import { isKept, unnumberedValues } from './migration/values.ts'
 import { isSetName, namesIn, newestOf, versionsOf } from './model.ts'
 import { termsFor } from './pin-versions.ts'
 import { EXPORTED_AT_ONCE, type NameExportRow, type NameImportDocument } from './schemas.ts'
+import { requireMayName } from './set-name.ts'
 import { KIND } from './sharing.ts'
 import { usualName } from './spelling.ts'
 
@@ -46,8 +47,10 @@ export async function importRows(
   async function importName(name: string, ofName: readonly NameExportRow[]): Promise<void> {
     try {
       for (const row of ofName) {
-        for (const { cid } of row.versions)
-          await names.node.content.guardOf(signal)?.requireBelow(CID.parse(pinCidOfText(cid)), {}, signal)
+        for (const cid of row.versions.map((version) => pinCidOfText(version.cid))) {
+          await requireMayName(names.node, { name: usualName(name), cid }, signal)
+          await names.node.content.guardOf(signal)?.requireBelow(CID.parse(cid), {}, signal)
+        }
         const message = await importRow(names, { ...row, name: usualName(name) }, signal)
         if (message !== undefined) document.replaced.push({ name, message })
         if (!row.hasNewer) document.imported++
@@ -81,11 +84,7 @@ async function importRow(names: CellNames, row: NameExportRow, signal: AbortSign
     before !== undefined && before.cid !== cid && !row.hasNewer && Date.parse(newest.time) <= before.time
   const keepsFollowed = isReplaced && follows.get(cell.tree, name) !== undefined
   // An old export moves a name back. The pin that follows the name would then give up the newer content.
-  if (keepsFollowed)
-    await editClaims({ cell, self: node.membership.self.peerId }, (edit) => {
-      const { held, next } = edit.follow(name) ?? {}
-      for (const one of [held, next]) if (typeof one === 'string') edit.keepForOwner(name, one)
-    })
+  if (keepsFollowed) await keepFollowed(names, name, signal)
   if (row.kind === undefined) {
     const past = row.versions
       .slice(0, 10)
@@ -102,6 +101,17 @@ async function importRow(names: CellNames, row: NameExportRow, signal: AbortSign
   if (before === undefined || before.cid === cid || row.hasNewer || (row.kind !== undefined && !isReplaced))
     return undefined
   return `it stood for ${before.cid}, and now stands for ${cid}${keepsFollowed ? '; the newer version stays pinned for the owner' : ''}`
+}
+
+async function keepFollowed({ node, cell }: CellNames, name: string, signal: AbortSignal): Promise<void> {
+  const cidsOf = (follow?: { held: string; next: string | null } | null): string[] =>
+    [follow?.held, follow?.next].filter((one) => typeof one === 'string')
+  // The record of an IPNS name may have chosen them, and the owner's claim makes them ordinary content.
+  for (const cid of cidsOf(follows.get(cell.tree, name)))
+    await node.content.guardOf(signal)?.requireBelow(CID.parse(cid), {}, signal)
+  await editClaims({ cell, self: node.membership.self.peerId }, (edit) => {
+    for (const cid of cidsOf(edit.follow(name))) edit.keepForOwner(name, cid)
+  })
 }
 
 /** Adds the versions that are newer than those of the name. The newest of all becomes the next version in any case. */

@@ -10,6 +10,13 @@ import { isSetName, nameIn } from './model.ts'
 /** Returns the peer id of the node that has received a request. */
 export const authorOf = (caller: LightCaller, self: string): string => caller.peer?.peerId ?? caller.peerId ?? self
 
+/** Whether a caller may read some content, and so perhaps what lies below a name. Its holder also has what it has narrowed. */
+export function mayReadSome({ refusal, issued = [] }: Caller): boolean {
+  return (
+    refusal?.('content.read') === undefined || issued.some((one) => one.action === 'content.read' && one.prefix !== '')
+  )
+}
+
 /** Returns the claimant of a limited member, which may change only what it has added itself. */
 export function claimantOf({ claimant, peer }: LightCaller): string | undefined {
   return claimant ?? (peer && !holds(peer.allow, ['pin.write']) ? byLightNode(peer.peerId) : undefined)

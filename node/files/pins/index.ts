@@ -173,7 +173,13 @@ export {
 export { pinSummaryText } from './text.ts'
 export { beginPeriod, claimUntil } from './claims/timed-claims.ts'
 export { readsOf, type PinOperations, type PinReads } from './types.ts'
-export { publishingRisk, requireMayGive, requirePublishable, sharingRisk } from './marks/publishable.ts'
+export {
+  isKnownToCaller,
+  publishingRisk,
+  requireMayGive,
+  requirePublishable,
+  sharingRisk,
+} from './marks/publishable.ts'
 export { requireNoPrivateLink } from './marks/private-links.ts'
 export {
   type CopyRow,

@@ -52,6 +52,8 @@ type Guard = { by: string; root?: string }
 const peerIdOf = ({ peerId, peer, subject }: Reader): string | undefined =>
   subject === undefined ? (peerId ?? peer?.peerId) : undefined
 const sentKey = (reader: Reader, cid: CID): string => `${peerIdOf(reader) ?? reader.name} ${keyOf(cid.multihash.bytes)}`
+/** The bytes of an added file may also be a block with links, so the codec counts. */
+const addedKey = (reader: Reader, cid: CID): string => `${cid.code} ${sentKey(reader, cid)}`
 
 export class FeatureData {
   readonly #node: NodeContext
@@ -130,14 +132,14 @@ export class FeatureData {
   }
 
   async noteSent(reader: Reader, cid: CID, { isAlone = false } = {}): Promise<void> {
-    if (!isAlone) this.#added.set(sentKey(reader, cid), true)
+    if (!isAlone) this.#added.set(addedKey(reader, cid), true)
     if (!(await this.mayRead(reader, cid))) this.#sent.set(sentKey(reader, cid), true)
   }
 
   /** Whether a reader has lately added this root from bytes, or is a member that has it. */
   async isOwn(reader: Reader, root: CID, signal: AbortSignal): Promise<boolean> {
     const peerId = peerIdOf(reader)
-    if (this.#added.has(sentKey(reader, root))) return true
+    if (this.#added.has(addedKey(reader, root))) return true
     return peerId !== undefined && this.#node.content.isHeldBy(peerId, root, signal)
   }
 

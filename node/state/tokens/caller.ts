@@ -27,6 +27,7 @@ export function limitedCaller(init: CallerInit): Caller {
     name,
     subject,
     rights,
+    issued: init.issued ?? rights,
     right: 'admin',
     ...(init.expires !== undefined && { expiresAtMs: init.expires }),
     ...(init.tokenName !== undefined && { tokenName: init.tokenName }),

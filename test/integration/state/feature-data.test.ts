@@ -2,7 +2,9 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as dagPb from '@ipld/dag-pb'
+import { generateKeyPair } from '@libp2p/crypto/keys'
 import { expect } from 'chai'
+import { createIPNSRecord, marshalIPNSRecord } from 'ipns'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { LIGHT_RIGHTS } from '../../../node/base/host/member-limit.ts'
@@ -259,6 +261,67 @@ describe('the data of features', function () {
     for (const node of ['desk', 'laptop']) await refused(node, `pin add ${diary} --share mesh`)
     expect(await did('desk', 'cat @site')).to.equal('page one')
     await did('desk', `name set site ${diary}`)
+  })
+
+  it('is like all private content not published by a token that may neither read it nor has added it', async () => {
+    const rights = ['content.add', 'pin.write', 'pin.public', 'name.set:shop', 'name.read:shop']
+    const as = `--token ${await did('desk', `token create press -q --allow ${rights.join(' --allow ')}`)}`
+    const ledger = await did('desk', `add -Q ${await file('ledger.txt', 'a ledger')}`)
+    const refused = async (line: string) =>
+      expect((await attempt('desk', `${line} ${as}`)).stderr, line).to.include('publishing it needs content.read')
+    await refused(`pin add ${ledger} --public`)
+    await did('desk', `name set shop ${ledger} ${as}`)
+    await refused('pin add @shop --follow --public')
+    const own = await did('desk', `add -Q ${await file('offer.html', 'an offer')} ${as}`)
+    await did('desk', `name set shop ${own} ${as}`)
+    await did('desk', `pin add @shop --follow --public ${as}`)
+    await refused(`name set shop ${ledger}`)
+    const next = await did('desk', `add -Q ${await file('sale.html', 'a sale')} ${as}`)
+    await did('desk', `pin add ${next} --public ${as}`)
+    await did('desk', `add ${await file('news.html', 'news')} --public ${as}`)
+  })
+
+  it('is like all private content not read through a name by a token that may read only that name', async () => {
+    const rights = ['content.add', 'pin.write', 'name.set:blog', 'name.read:blog', 'content.read:@blog']
+    const whole = await did('desk', `token create blog -q --allow ${rights.join(' --allow ')}`)
+    const [as, narrowed] = [`--token ${whole}`, await did('desk', `token narrow ${whole} --only name.set:blog`)]
+    const wages = await did('desk', `add -Q ${await file('wages.txt', 'the wages')}`)
+    const refused = async (node: string, line: string) =>
+      expect((await attempt(node, line)).stderr, `${node} ${line}`).to.include('content.read')
+    await did('desk', `name set blog ${await did('desk', `add -Q ${await file('post.txt', 'by the owner')}`)}`)
+    for (const node of ['desk', 'laptop']) {
+      for (const one of [whole, narrowed]) await refused(node, `name set blog ${wages} --token ${one}`)
+      const own = await did(node, `add -Q ${await file(`${node}.txt`, `from ${node}`)} ${as}`)
+      await did(node, `name set blog ${own} ${as}`)
+      expect(await did('desk', `cat @blog ${as}`)).to.equal(`from ${node}`)
+    }
+    await did('desk', `name revert blog --at 1 ${as}`)
+    const asFile = await did('desk', `add -Q ${await file('block', Buffer.from(directoryOf(wages, 'loot')))} ${as}`)
+    const parent = await linkTo('desk', wages, whole)
+    expect(CID.parse(parent).multihash).to.deep.equal(CID.parse(asFile).multihash)
+    await refused('desk', `name set blog ${parent} ${as}`)
+    await did('desk', `get ${parent} --car -o ${mesh.stage.path('parent.car')}`)
+    await did('desk', `add --car ${mesh.stage.path('parent.car')} ${as}`)
+    await refused('desk', `name set blog ${parent} ${as}`)
+    await did('desk', `name set wages ${wages}`)
+    await refused('desk', `name import ${await did('desk', 'name publish wages')} blog ${as}`)
+  })
+
+  it('does not become ordinary content through an IPNS name that a token imports', async () => {
+    const [result, key] = [secrets.get('result')!, await generateKeyPair('Ed25519')]
+    const record = await file(
+      'loot.record',
+      Buffer.from(marshalIPNSRecord(await createIPNSRecord(key, `/ipfs/${result}`, 1, 3_600_000))),
+    )
+    const plain = await did('desk', `add -Q ${await file('plain.txt', 'plain')}`)
+    const isClosed = async () => expect(`${(await block('desk', result, token)).body}`).to.include('job.read')
+    await did('desk', `name set feed ${plain}`)
+    await did('desk', 'pin add @feed --follow')
+    await did('desk', `name import /ipns/${key.publicKey.toCID()} feed --record ${record} --token ${token}`)
+    await eventually('the pin has moved', async () => !(await did('desk', 'name followed --json')).includes(plain))
+    await isClosed()
+    for (const _ of [1, 2]) await did('desk', `name set feed ${plain} --token ${token}`)
+    await isClosed()
   })
 
   it('is not given to the operators that check a job through a link in its input', async () => {

@@ -6,6 +6,7 @@ import { notInCell, secretsOf } from '../../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { servePeer } from '../../../base/http/peer-route.ts'
+import { ALL_RESOURCES, demand } from '../../../base/http/rights.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { markAsForeign, timeOf } from '../../pins/index.ts'
 import { agreedNames } from '../../pins/index.ts'
@@ -13,6 +14,7 @@ import type { OwnNames } from '../own-names.ts'
 import { askRecord } from '../peer-routes.ts'
 import type * as routes from '../routes.ts'
 import { mayReadName } from '../sharing.ts'
+import { mayReadSome } from '../writers.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
 import { askCellsForRecord } from './cell-records.ts'
 import { checkIpns } from './checks.ts'
@@ -86,7 +88,7 @@ export function createIpns(node: NodeContext, own: OwnNames | undefined, makeSet
     checks: () => checkIpns(cell.tree, hasOtherHolder(node, cell) ? publisher.untaken : [], node.clock.now()),
     serveRoutes: (route) => [
       ...publishing(route, node, makeSet, cell, publisher),
-      ...importing(route, own, cell, { resolver, importer, outside }),
+      ...importing(route, node, own, cell, { resolver, importer, outside }),
     ],
     about: (name) => aboutIn(cell, name),
     onSet: async (name) => {
@@ -174,12 +176,16 @@ function publishing(
 
 function importing(
   route: typeof routes,
+  { content }: NodeContext,
   own: OwnNames,
   cell: Cell,
   { resolver, importer, outside }: { resolver: IpnsResolver; importer: IpnsImporter; outside: OutsideRecords },
 ): Handler[] {
   return [
-    serve(route.importName, async ({ params: { ipns, name, record, outside: isOutside }, signal }) => {
+    serve(route.importName, async ({ params: { ipns, name, record, outside: isOutside }, caller, signal }) => {
+      const hint =
+        'the owner of an IPNS name can point it to any private content, so importing it needs all of content.read'
+      if (mayReadSome(caller)) demand(caller, 'content.read', ALL_RESOURCES, hint)
       own.checkNew(name)
       const [text = ipns] = ipnsPath(ipns) ?? []
       const key = keyIn(text)
@@ -193,6 +199,7 @@ function importing(
       }
       if (isOutside === true) await outside.fetch(`/ipns/${text}`, signal)
       await cell.read()
+      await content.guardOf(signal)?.noteForeign(name, signal)
       await markAsForeign(cell, `@${name}`)
       const { cid, was } = await importer.follow(name, addressOf(key), signal)
       await outside.mark(cell, name, isOutside === true ? addressOf(key) : null)

@@ -13,6 +13,7 @@ import {
   claimsOn,
   editClaims,
   follows,
+  uncheckedMarks,
   without,
   type ClaimEdit,
   type NameValue,
@@ -25,9 +26,12 @@ import { KIND } from '../sharing.ts'
 import { nameAdopt } from '../version-commands.ts'
 import { defined } from '../versions.ts'
 
-/** Whether a name has a rule of its own for old versions, so that its values never get numbers. */
+/**
+ * Whether a name has a rule of its own for old versions, so that its values never get numbers.
+ * Unchecked values get none after their import either, because a version makes its content ordinary.
+ */
 export const hasOwnRule = (tree: Tree, name: string): boolean =>
-  imports.get(tree, name) !== undefined || isModel(tree, name)
+  imports.get(tree, name) !== undefined || isModel(tree, name) || uncheckedMarks.get(tree, `@${name}`) !== undefined
 
 export const isKept = (tree: Tree, cid: string): boolean => pinOf(tree, cid) !== undefined || isInline(CID.parse(cid))
 

@@ -16,7 +16,7 @@ import {
 import type { MarkOptions, PinDocument, PinOptions, PinStatusDocument, PinWait } from '../schemas.ts'
 import { untilPinned } from '../wait.ts'
 import { pinsOf } from '../unavailable.ts'
-import { publishingRisk, requirePublishable, sharingRisk } from '../marks/publishable.ts'
+import { publishingRisk, requireMayGive, requirePublishable, sharingRisk } from '../marks/publishable.ts'
 import { outsideIpfs, pinNames } from '../optional.ts'
 
 const LOOK_MS = 20
@@ -72,6 +72,7 @@ async function addPublished(
   // The mark of an outside pin limits what it publishes, so such a pin is not refused.
   const isOutside = outsideMarkOf(cell.tree, cid) !== undefined
   const isLimited = isOutside && !isConfirmed && (await publishingRisk(node, path, signal)) !== undefined
+  if (!isLimited) await requireMayGive(node, cid, signal, { act: 'publishing', path: given })
   if (!isOutside && !isConfirmed && !isWhollyPublic(cell.tree, cid)) await requirePublishable(node, path, signal)
   const pin = await pinsOf(node).add(cid, { ...options, publishes: true, marksPublic: true }, signal)
   await (isLimited ? setMarks(proposer, cid, { public: true }) : publishWhole(proposer, cid))

@@ -9,6 +9,7 @@ import {
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
 import { follows } from '../follow-commands.ts'
+import { agreedNames } from './name-readers.ts'
 
 // A mark says that a pin is public, or that it is fetched from outside. Its key is the pin's CID, or `@` and a followed name.
 // Marks are not a part of the pin, because the record of a pin is released and anybody who may pin can write its metadata.
@@ -158,9 +159,12 @@ export const uncheckedSet = defineCommand({
   apply(draft, { key: name }) {
     // The keys are hashes, so each new mark looks at other ones.
     const next = Iterator.from(uncheckedMarks.entries(draft.tree, name)).take(SWEPT_AT_ONCE).toArray()
+    // A pin may begin to follow an imported name at any time.
+    const isInUse = (other: string): boolean =>
+      createdOf(draft.tree, other) !== undefined ||
+      (other.startsWith('@') && agreedNames.get(draft.tree, other.slice(1)) !== undefined)
     for (const [other, time] of next)
-      if (time + PIN_DELAY_MS < draft.time && createdOf(draft.tree, other) === undefined)
-        uncheckedMarks.delete(draft, other)
+      if (time + PIN_DELAY_MS < draft.time && !isInUse(other)) uncheckedMarks.delete(draft, other)
     return uncheckedMarks.set(draft, name, draft.time)
   },
 })

@@ -55,18 +55,33 @@ export async function sharingRisk(node: NodeContext, path: string, signal: Abort
   return risk && `${risk}, so it may link to private content`
 }
 
+/** Whether the caller of a signal may read content, or has added it. @param path - how the caller has written it */
+export async function isKnownToCaller(
+  node: NodeContext,
+  cid: string,
+  signal: AbortSignal,
+  path = cid,
+): Promise<boolean> {
+  if ([cid, `${path}/`].some((one) => mayAccess(callerOf(signal), 'content.read', one))) return true
+  return (await node.content.guardOf(signal)?.isOwn(CID.parse(cid), signal)) === true
+}
+
 /**
- * The caller of a signal gives private content to other cells only if it may read it, or has added it.
+ * The caller of a signal gives private content to new readers only if it may read it, or has added it.
  *
  * @throws {CodedError} E_FORBIDDEN
  */
-export async function requireMayGive(node: NodeContext, cid: string, signal: AbortSignal): Promise<void> {
-  const [caller, root] = [callerOf(signal), CID.parse(cid)]
-  if (mayAccess(caller, 'content.read', cid)) return
-  if (node.cellState !== undefined && (isShared(node, root) || isWhollyPublic(node.cellState.tree, cid))) return
-  if (await node.content.guardOf(signal)?.isOwn(root, signal)) return
-  const hint = `${cid} is private, so sharing it needs content.read, unless the caller has just added it on this node`
-  demand(caller, 'content.read', cid, hint)
+export async function requireMayGive(
+  node: NodeContext,
+  cid: string,
+  signal: AbortSignal,
+  { act = 'sharing', path }: { act?: 'sharing' | 'publishing' | 'naming'; path?: string | undefined } = {},
+): Promise<void> {
+  if (await isKnownToCaller(node, cid, signal, path)) return
+  const tree = node.cellState?.tree
+  if (tree && (isWhollyPublic(tree, cid) || (act === 'sharing' && isShared(node, CID.parse(cid))))) return
+  const hint = `${cid} is private, so ${act} it needs content.read, unless the caller has just added it on this node`
+  demand(callerOf(signal), 'content.read', cid, hint)
 }
 
 /** Reads only the blocks that this node has. */
