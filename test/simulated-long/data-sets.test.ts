@@ -97,7 +97,8 @@ describe('a data set of three owners', function () {
       expect(pins).to.match(new RegExp(`${first}|${third}`))
       return !pins.includes(first)
     })
-    expect([await isPinned('desk', first), await isPinned('gamma', second)]).to.deep.equal([false, false])
+    await until('its owner releases it too', async () => !(await isPinned('desk', first)))
+    expect(await isPinned('gamma', second)).to.equal(false)
     await until('it is read', async () => (await mesh.did('gamma', 'cat', '@home/survey/data.csv')) === 'three')
   })
 
