@@ -12,6 +12,8 @@ import { hrefOf } from './places.ts'
 
 /** Lists the folders that any cell shares with this node, and syncs a directory with one of them. */
 export default class AcceptFolderDialog extends Dialog {
+  /** The id of the folder that is chosen at first. */
+  wanted: string | undefined
   readonly #joining = new Action(this)
   readonly #found = new Live(this, (signal) =>
     get<typeof listFolderOffers>('/api/v1/folder-offers', { everywhere: true }, signal),
@@ -34,7 +36,13 @@ export default class AcceptFolderDialog extends Dialog {
         ${offers.map(
           ({ id, name, cell }) =>
             html`<label class="choice">
-              <input type="radio" name="offer" value=${id} required ?checked=${offers.length === 1} />
+              <input
+                type="radio"
+                name="offer"
+                value=${id}
+                required
+                ?checked=${offers.length === 1 || id === this.wanted}
+              />
               <span
                 ><bdi><b>${name}</b></bdi> <span class="quiet">${t('at the operator {0}', cell)}</span></span
               >

@@ -3,7 +3,7 @@ import type { listFolders } from '../../../../../files/folders/device/routes.ts'
 import type { ReceivedRow } from '../../../../../mesh/shares/received.ts'
 import { Action } from '../../action.ts'
 import { get } from '../../api.ts'
-import { showDialog } from '../../dialog.ts'
+import { present } from '../../dialog.ts'
 import { count, list, shortCid } from '../../format.ts'
 import { Live } from '../../live.ts'
 import { problemOfPart, Room } from '../../room.ts'
@@ -62,7 +62,8 @@ class ReceivedShares extends Room {
       return html`<a href=${hrefOf({ source: 'folder', root: synced, path: [] })}><bdi>${synced}</bdi></a>`
     if (label === null)
       return html`${id.slice(0, 12)} <span class="quiet">${t('for another device of this cell')}</span>`
-    const accept = () => showDialog(() => import('./accept-folder.ts'))
+    const accept = async () =>
+      present(Object.assign(new (await import('./accept-folder.ts')).default(), { wanted: id }))
     return html`<bdi>${label}</bdi>
       ${this.canChange ? this.#opening.button(t('Sync it here…'), accept, { class: 'link' }) : nothing}`
   }

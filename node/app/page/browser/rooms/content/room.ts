@@ -57,7 +57,22 @@ class ContentTop extends Room {
     return html`<p class="quiet">
         ${t('Pinned files are not encrypted. They stay in this cell until you share them.')}
       </p>
-      ${this.#links()} ${value === undefined ? missing(error) : html`${problem(error)} ${this.#pins(value)}`}`
+      ${this.#links()} ${this.#filter()}
+      ${value === undefined ? missing(error) : html`${problem(error)} ${this.#pins(value)}`}`
+  }
+
+  /** It stays when a search fails, so that the search can be taken back. */
+  #filter(): TemplateResult | typeof nothing {
+    const { entries = [], isAll = true } = this.#found.value ?? {}
+    return filterFor(isAll ? entries.length : Infinity, this.#name, (name) => this.#ask(name, PAGE))
+  }
+
+  #ask(name: string | undefined, limit: number): void {
+    const isOther = name !== this.#name
+    this.#name = name
+    this.#limit = Math.min(MOST, limit)
+    if (isOther) this.#found.change()
+    else this.#found.refresh()
   }
 
   #links(): TemplateResult | typeof nothing {
@@ -72,15 +87,9 @@ class ContentTop extends Room {
   }
 
   #pins({ entries, isAll, managed }: Awaited<ReturnType<typeof listTop>>): TemplateResult {
-    const change = (name: string | undefined, limit: number) => {
-      this.#name = name
-      this.#limit = Math.min(MOST, limit)
-      this.#found.refresh()
-    }
     const hasMore = !isAll && this.#limit < MOST
     const none = this.#name ? t('No name contains this.') : t('No files are pinned yet.')
-    return html`${filterFor(isAll ? entries.length : Infinity, this.#name, (name) => change(name, PAGE))}
-    ${
+    return html`${
       entries.length === 0 && !hasMore
         ? html`<p class="empty">
             ${none} ${this.canChange && !this.#name ? t('Drop files or folders here to pin them.') : nothing}
@@ -89,7 +98,7 @@ class ContentTop extends Room {
             .entries=${entries}
             .canRemove=${this.canRemove}
             .hasMore=${hasMore}
-            @more=${() => change(this.#name, this.#limit * 2)}
+            @more=${() => this.#ask(this.#name, this.#limit * 2)}
           ></file-list>`
     }
     ${isAll || hasMore ? nothing : html`<p class="quiet">${t('These are the first {0}. Search to see others.', count(entries.length))}</p>`}

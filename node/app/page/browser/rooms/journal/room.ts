@@ -10,6 +10,7 @@ import { count, date } from '../../format.ts'
 import { Action } from '../../action.ts'
 import { Live } from '../../live.ts'
 import { missing, problem, Room, ended } from '../../room.ts'
+import { folderNamer } from '../mesh/folder-names.ts'
 import { EntryDialog, signedBy } from './entry.ts'
 import type { Proven } from './proof.ts'
 import { t } from '../../words.ts'
@@ -53,6 +54,7 @@ export default class JournalRoom extends Room {
     },
     { kept: 'nodes', everyMs: 60_000 },
   )
+  readonly #folderNamer = new Live(this, folderNamer, { everyMs: 60_000 })
 
   async #load(signal: AbortSignal): Promise<JournalRow[]> {
     // The node pages by time, which several entries can share, so it also lists those that were already shown.
@@ -154,7 +156,10 @@ export default class JournalRoom extends Room {
 
   readonly #named = (text: string): string => {
     const nodes = this.#nodes.value ?? []
-    return nodes.reduce((told, { peerId, name }) => told.replaceAll(peerId, name || peerId), text)
+    return nodes.reduce(
+      (told, { peerId, name }) => told.replaceAll(peerId, name || peerId),
+      this.#folderNamer.value?.(text) ?? text,
+    )
   }
 
   #choose(event: Event): void {

@@ -262,7 +262,7 @@ export default class MeshRoom extends Room {
   }
 }
 
-/** Findings may leave the node, so they name a folder by its id. */
+/** The first paint need not wait for this code. */
 async function withFolderNames<T>(answer: T): Promise<T> {
   return /folder \w{12}\b/.test(JSON.stringify(answer))
     ? (await import('./folder-names.ts')).nameFolders(answer)

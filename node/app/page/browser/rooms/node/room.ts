@@ -12,6 +12,7 @@ import { Live } from '../../live.ts'
 import { missing, problem, Room, sentence, withCommands } from '../../room.ts'
 import { askPush } from '../../push/own-node.ts'
 import '../../push/switch.ts'
+import { folderNamer } from '../mesh/folder-names.ts'
 import './clock.ts'
 import './tokens.ts'
 import './update.ts'
@@ -35,6 +36,7 @@ export default class NodeRoom extends Room {
     async (signal) => (await get<typeof runDoctor>('/api/v1/doctor', {}, signal)).findings,
     { kept: 'doctor', on: ['cell', 'pin'], restMs: 5000, everyMs: 30_000 },
   )
+  readonly #folderNamer = new Live(this, folderNamer, { everyMs: 30_000 })
   readonly #keys = new Live(this, (signal) => list<typeof explainConfig>('/api/v1/config/keys', {}, signal), {
     kept: 'keys',
     everyMs: 10_000,
@@ -100,13 +102,13 @@ export default class NodeRoom extends Room {
     return html`<h2>${t('Health')}</h2>
       ${problem(error)}
       <ul class="findings">
-        ${wrong.map((one) => finding(one, 'bad'))}
-        ${better.map((one) => finding(one, one.isAdvice || one.waitsFor ? 'quiet' : 'watch'))}
+        ${wrong.map((one) => this.#finding(one, 'bad'))}
+        ${better.map((one) => this.#finding(one, one.isAdvice || one.waitsFor ? 'quiet' : 'watch'))}
       </ul>
       <details>
         <summary>${t('{0} found nothing wrong', plural(fine.length, t('check'), t('checks')))}</summary>
         <ul class="findings">
-          ${fine.map((one) => finding(one, 'good'))}
+          ${fine.map((one) => this.#finding(one, 'good'))}
         </ul>
       </details>`
   }
@@ -117,9 +119,17 @@ export default class NodeRoom extends Room {
     return html`<section>
       <h2>${t('If this machine died now')}</h2>
       <ul class="findings">
-        ${risks.map((one) => finding(one, one.remedy === undefined ? 'good' : one.isAdvice ? 'quiet' : 'watch'))}
+        ${risks.map((one) => this.#finding(one, one.remedy === undefined ? 'good' : one.isAdvice ? 'quiet' : 'watch'))}
       </ul>
     </section>`
+  }
+
+  #finding({ check, message, remedy }: Finding, tone: string): TemplateResult {
+    const told = (text: string) => withCommands(sentence(this.#folderNamer.value?.(text) ?? text))
+    return html`<li>
+      <span class=${tone}>${check}</span> ${told(message)}
+      ${remedy === undefined ? nothing : html`<p class="quiet">${told(remedy)}</p>`}
+    </li>`
   }
 
   #configuration(): TemplateResult {
@@ -191,13 +201,6 @@ export default class NodeRoom extends Room {
       done: () => t('The node now writes its log from the level {0} on, until it stops.', level),
     })
   }
-}
-
-function finding({ check, message, remedy }: Finding, tone: string): TemplateResult {
-  return html`<li>
-    <span class=${tone}>${check}</span> ${withCommands(sentence(message))}
-    ${remedy === undefined ? nothing : html`<p class="quiet">${withCommands(sentence(remedy))}</p>`}
-  </li>`
 }
 
 function explained({ key, value, saved, allowed, description }: Key): TemplateResult {
