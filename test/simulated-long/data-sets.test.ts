@@ -97,8 +97,8 @@ describe('a data set of three owners', function () {
       expect(pins).to.match(new RegExp(`${first}|${third}`))
       return !pins.includes(first)
     })
-    await until('its owner releases it too', async () => !(await isPinned('desk', first)))
-    expect(await isPinned('gamma', second)).to.equal(false)
+    // The owner keeps every version that its name lists.
+    expect([await isPinned('desk', first), await isPinned('gamma', second)]).to.deep.equal([true, false])
     await until('it is read', async () => (await mesh.did('gamma', 'cat', '@home/survey/data.csv')) === 'three')
   })
 
@@ -159,6 +159,7 @@ describe('a data set of three owners', function () {
 
   it('leaves an earlier pin of its owner alone, and gets no space from an owner who has ended the hosting', async () => {
     const { cid } = await publish('five')
+    await mesh.did('desk', 'pin', 'add', cid)
     await mesh.did('beta', 'host', 'rm', 'home', '--now', '--yes')
     expect((await publish('five', '--with', 'beta')).said).to.include('at beta: refused')
     await mesh.did('desk', 'name', 'rm', 'survey')
