@@ -159,7 +159,7 @@ describe('bad input for pins, at real nodes', () => {
     before(async function () {
       await mkdir(disk(), { mode: 0o700 })
       try {
-        execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=20m,mode=700', 'tmpfs', disk()], { stdio: 'ignore' })
+        execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=24m,mode=700', 'tmpfs', disk()], { stdio: 'ignore' })
         isMounted = true
       } catch {
         console.warn('      skipped: only root may mount a small file system')
@@ -176,7 +176,7 @@ describe('bad input for pins, at real nodes', () => {
     })
 
     it('that is full in the middle: the pin says so, what was there stays, and it goes on when there is room', async () => {
-      const held = randomBytes(5 * MIB)
+      const held = randomBytes(7 * MIB)
       const first = await nodes.add('a', held, {
         pin: true,
         replicationMin: 1,
