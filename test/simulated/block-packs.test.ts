@@ -15,6 +15,7 @@ for (const name of Object.getOwnPropertyNames(binding)) binding[name] = levelBin
 const { findOnDisk, openBlockStore, randomBlocks, startPacks } = await import('../helpers/content/blocks.ts')
 
 const LIVES = 80 * Number(process.env['TEST_ROUNDS'] ?? 1)
+const LARGE_SHARE = 0.1
 const SCRIPT = '(async function () { globalThis.runMain = async () => void globalThis.shared.run() })'
 const { signal } = new AbortController()
 
@@ -34,7 +35,10 @@ describe('a store with packs that puts, reads, deletes and collects at once', ()
     const open = () => openBlockStore(path, { onDamaged: (_, error) => note(error), onFatal: note })
 
     async function put(store: BlockStore): Promise<void> {
-      const [block] = await randomBlocks(1, dice.whole(32, 300))
+      const [block] = await randomBlocks(
+        1,
+        dice.chance(LARGE_SHARE) ? dice.whole(131_072, 140_000) : dice.whole(32, 300),
+      )
       if (dice.chance(0.3)) await store.put(block.cid, block.bytes, { isDeferred: true })
       await store.put(block.cid, block.bytes)
       held.push(block)
@@ -91,7 +95,7 @@ describe('a store with packs that puts, reads, deletes and collects at once', ()
       await machine.cutPower()
       erased += deleted.length
       expect(await findOnDisk(path, deleted.splice(0))).to.have.length(0)
-      const needed = held.reduce((sum, { bytes }) => sum + bytes.length + 48, 0)
+      const needed = held.reduce((sum, { bytes }) => sum + bytes.length + (bytes.length < 131_072 ? 48 : 8192), 0)
       const sizes = fs.readdirSync(`${path}/packs`).map((name) => fs.statSync(`${path}/packs/${name}`).size)
       expect(sizes.reduce((sum, size) => sum + size, 0)).to.be.at.most((needed * 16) / 15)
     }
@@ -119,7 +123,7 @@ describe('a store that writes runs of large blocks past the page cache', () => {
         await store.putRun(run)
         for (const block of run) acknowledged.add(block)
         // The first runs begin a stream, and the later ones are written directly.
-        if (at === 2) process.killAtCall(dice.whole(1, 120))
+        if (at === 2) process.killAtCall(dice.whole(1, 30))
       }
     }
     async function check(): Promise<void> {
@@ -134,8 +138,9 @@ describe('a store that writes runs of large blocks past the page cache', () => {
     let process: ReturnType<Machine['spawn']>
     for (let life = 0; life < LIVES / 10; life++) {
       shared.run = () => work().catch(() => undefined)
-      process = machine.spawn([])
-      await Promise.race([process.end, delay(10_000).then(() => process.kill('SIGKILL'))])
+      // The timer may outlast this life, and must not kill the next one.
+      const current = (process = machine.spawn([]))
+      await Promise.race([current.end, delay(10_000).then(() => current.kill('SIGKILL'))])
       await machine.cutPower()
       expect(acknowledged.size).to.be.at.least(3 * sizes.length)
       await new Promise((resolve, reject) => {
