@@ -72,6 +72,7 @@ const SOURCES = {
   'node/mesh/cell/members/cli-peer-rm.ts': 'It is `peer rm`.',
   'node/app/page/browser/rooms/mesh/node.ts': 'It calls `peers/rm`.',
   'node/app/page/browser/rooms/content/shares.ts': 'It calls `peers/rm`.',
+  'node/app/page/browser/light/joining.ts': 'It calls `peers/rm` for the browser that leaves.',
   'node/ops/recover/steps.ts': 'It calls `members/rm` for the nodes that a person has named as lost or stolen.',
   'node/mesh/cell/members/roster.ts': 'It repeats a revocation that the chain has.',
   'node/ops/recover/exports/import.ts': 'It repeats a revocation of another history.',
