@@ -138,7 +138,15 @@ export class Packs {
   /** @returns memory that may be pooled */
   readAt(key: Uint8Array, { place, bytes }: Row): Promise<Uint8Array | undefined | null> {
     if (place === undefined) return this.index.packed(key)
-    return isPaged(place, bytes) ? this.files.readLarge(place, bytes, keyOf(key)) : this.files.read(place, bytes)
+    const reading = isPaged(place, bytes)
+      ? this.files.readLarge(place, bytes, keyOf(key))
+      : this.files.read(place, bytes)
+    return reading.catch((error: unknown) => {
+      // The block's repair must not go into a pack that cannot be read. A failed sync is reported by the next commit.
+      const open = this.#unsealed.get(place.pack)
+      if (open !== undefined) (open.sealed ??= this.#seal(open)).catch(() => undefined)
+      throw error
+    })
   }
 
   /** As that of the index. It writes nothing, because a collection must list a full disk. */
