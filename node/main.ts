@@ -2,7 +2,7 @@ import { CodedError } from '../protocols/shared/errors.ts'
 import { EXIT } from './base/host/error-kinds.ts'
 import { runProgram } from './app/start/command-line.ts'
 import { ownProcess } from './base/host/own-process.ts'
-import { withUpdates } from './ops/update/entry.ts'
+import { withUpdates } from './extras/ops/update/entry.ts'
 
 ownProcess()
 

@@ -51,7 +51,7 @@ const ON_DEMAND = [
 ]
 /** One that bundlers are told to leave alone; the compiler wraps its argument in a call. */
 const UNBUNDLED_IMPORT = /\bimport(?=\((\w+\()?\/\* webpackIgnore)/g
-/** How a source names the main file of a runner process or of one of its threads (node/compute/sandbox/runner.ts). */
+/** How a source names the main file of a runner process or of one of its threads (node/extras/compute/sandbox/runner.ts). */
 const RUNNER_FILE = /\bbeside\(import\.meta\.url, '([\w-]+)'\)/g
 /** `require` is for the libraries that are CommonJS. */
 const BANNER = `import { createRequire as createBundleRequire } from 'node:module'

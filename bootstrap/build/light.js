@@ -1,4 +1,4 @@
-// The light node that runs in a browser (node/app/page/browser/light): the code of a node, but for what it takes of Node itself.
+// The light node that runs in a browser (node/extras/app/page/browser/light): the code of a node, but for what it takes of Node itself.
 import { globSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -8,7 +8,7 @@ import { TARGET } from './browsers.js'
 import { withDirectImports } from './direct-imports.js'
 import { heliaLight } from './helia-light.js'
 
-const LIGHT = join(root, 'node/app/page/browser/light')
+const LIGHT = join(root, 'node/extras/app/page/browser/light')
 /** They change with whatever npm installs, and with how this is built. */
 const TOOLS = [
   'node_modules/.package-lock.json',

@@ -15,7 +15,7 @@ run('node_modules/typescript-native/bin/tsc', '-p', 'test/tools/tsconfig.build.j
 for (const file of globSync('wasm/modules/*.{wasm,js,d.ts}'))
   if (!file.includes('.tokens.')) cpSync(file, `dist/${file}`)
 // These run inside QuickJS, and are read as text.
-for (const file of globSync('node/compute/*/guest/*.js')) cpSync(file, `dist/${file}`)
+for (const file of globSync('node/extras/compute/*/guest/*.js')) cpSync(file, `dist/${file}`)
 const STEPS = {
   'client-types': 'Writing the types of the client.',
   'prune-types': 'Removing the types that no library exports.',

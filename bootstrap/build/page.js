@@ -1,4 +1,4 @@
-// The pages that a node serves at `/` of its API and of its public port: from node/app/page/browser into dist/page and
+// The pages that a node serves at `/` of its API and of its public port: from node/extras/app/page/browser into dist/page and
 // dist/phone, each file also packed. `npm install`, `npm start` and `npm run build` do it.
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -10,7 +10,7 @@ import { withDirectImports } from './direct-imports.js'
 import { buildLight } from './light.js'
 import { roomStyles, withoutNodeGlobals } from './page-rules.js'
 
-const SOURCE = fileURLToPath(new URL('../../node/app/page/browser/', import.meta.url))
+const SOURCE = fileURLToPath(new URL('../../node/extras/app/page/browser/', import.meta.url))
 const DIST = fileURLToPath(new URL('../../dist/', import.meta.url))
 const LIT = fileURLToPath(new URL('../../node_modules/lit/', import.meta.url))
 /** What a person sees first. */

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { Alert } from '../../node/ops/watch/routes.ts'
+import type { Alert } from '../../node/extras/ops/watch/routes.ts'
 import { messageOf } from '../../protocols/shared/errors.ts'
 import { kairos } from './cli.ts'
 import { documentAt } from './client.ts'

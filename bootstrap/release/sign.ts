@@ -13,7 +13,7 @@ import { appendFile, copyFile, mkdir, readdir, readFile, stat, writeFile } from 
 import { basename, join } from 'node:path'
 import { MetaFile, Metadata, Root, Signature, Snapshot, TargetFile, Targets, Timestamp } from '@tufjs/models'
 import { createWhole } from '../../node/base/cli/output.ts'
-import { readRoot } from '../../node/ops/update/root.ts'
+import { readRoot } from '../../node/extras/ops/update/root.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 
 const ROLES = ['root', 'targets', 'snapshot', 'timestamp']

@@ -115,7 +115,7 @@ export interface ForwardRequest {
   to: string
 }
 
-/** What a joiner shows of its TPM (node/mesh/attest/spec.md). */
+/** What a joiner shows of its TPM (node/extras/mesh/attest/spec.md). */
 export interface TpmEvidence {
   certificate: Uint8Array
   key: Uint8Array

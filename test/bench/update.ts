@@ -2,7 +2,7 @@ import { UpdateCell, UpdateWriters } from '../helpers/update-cell.ts'
 import { inDays, makeRelease, makeSigners } from '../helpers/update-releases.ts'
 import { buildProgram, packProgram } from '../../bootstrap/release/program.ts'
 import { signRelease, type Signers } from '../../bootstrap/release/sign.ts'
-import { PROGRAM_TARGET } from '../../node/ops/update/stage.ts'
+import { PROGRAM_TARGET } from '../../node/extras/ops/update/stage.ts'
 import { LONG_WORK, type Stage } from '../helpers/processes.ts'
 import type { Report } from './figure.ts'
 

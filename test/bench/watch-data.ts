@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createWatch, observe } from '../../node/ops/watch/surprises.ts'
-import { forecastSeries } from '../../node/ops/prediction/index.ts'
+import { createWatch, observe } from '../../node/extras/ops/watch/surprises.ts'
+import { forecastSeries } from '../../node/extras/ops/prediction/index.ts'
 import type { Figure } from './figure.ts'
 
 /** NAB's standard profile charges this much for a false alarm, and 1 for a missed anomaly. */

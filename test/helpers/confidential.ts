@@ -3,7 +3,7 @@
 import 'reflect-metadata'
 import * as x509 from '@peculiar/x509'
 import { generateKeyPairSync, hash, KeyObject, sign, X509Certificate } from 'node:crypto'
-import { QUOTING_ENCLAVES } from '../../node/mesh/attest/reports.ts'
+import { QUOTING_ENCLAVES } from '../../node/extras/mesh/attest/reports.ts'
 
 export const MEASUREMENT = '5a'.repeat(48)
 

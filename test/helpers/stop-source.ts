@@ -1,4 +1,4 @@
-import { askToStop } from '../../node/ops/maintenance/stop.ts'
+import { askToStop } from '../../node/extras/ops/maintenance/stop.ts'
 
 export const NOW = 1_800_000_000_000
 export const NAMES = ['a', 'b', 'c']

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url'
 import { bundleVariant } from '../../bootstrap/build/bundle.js'
 import { packProgram } from '../../bootstrap/release/program.ts'
 import { makeRoot, openKeys, signRelease, type Signers } from '../../bootstrap/release/sign.ts'
-import { PROGRAM_TARGET } from '../../node/ops/update/stage.ts'
+import { PROGRAM_TARGET } from '../../node/extras/ops/update/stage.ts'
 import { ROOT } from './kairos.ts'
 
 export const inDays = (days: number): Date => new Date(Date.now() + days * 86_400_000)

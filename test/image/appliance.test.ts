@@ -1,7 +1,7 @@
 import { open, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'chai'
-import type { UpdateDocument } from '../../node/ops/update/routes.ts'
+import type { UpdateDocument } from '../../node/extras/ops/update/routes.ts'
 import { eventually, LONG_WORK, Stage, type RunningProcess } from '../helpers/processes.ts'
 import { inDays, makeRelease, makeSigners, PROGRAMS } from '../helpers/update-releases.ts'
 import { exec, GUEST_ADDRESS, HOST_ADDRESS, HOST_PORTS, IMAGES, LONGEST_BOOT_MS, Machine } from './machine.ts'

@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { gaussian, mulberry32 } from '../../node/sensing/inputs/ingest/index.ts'
-import { decodeProof } from '../../node/sensing/readings/proof/file.ts'
+import { decodeProof } from '../../node/extras/sensing/readings/proof/file.ts'
 import { readFile } from 'node:fs/promises'
 import { LONGEST_START_MS, Stage } from '../helpers/processes.ts'
 import { importInto, series } from '../helpers/sensing/imported-readings.ts'

@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import type { VerifiedEpoch } from '../../node/app/page/browser/verified.ts'
+import type { VerifiedEpoch } from '../../node/extras/app/page/browser/verified.ts'
 import type { NodeTrust } from '../../node/mesh/chain/proofs/routes.ts'
 import { document, eventually, Stage } from '../helpers/processes.ts'
 import { Looking, serve } from './browser.ts'

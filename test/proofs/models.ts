@@ -5,7 +5,7 @@ export const ARITHMETIC = 'consensus/chain/quorums.smt2'
 /** The runs of the real code for each model are in the file of the same name in `runs`. */
 export const MODELS: Readonly<Record<string, Model>> = {
   lease: {
-    file: 'node/ops/maintenance/lease.pml',
+    file: 'node/extras/ops/maintenance/lease.pml',
     bounds: { CALLERS: 4, TRIES: 1, FAULTS: 1 },
     larger: { TRIES: 2 },
     traced: { TRIES: 12, FAULTS: 99 },
@@ -65,14 +65,14 @@ export const MODELS: Readonly<Record<string, Model>> = {
     seeds: 60,
   },
   folders: {
-    file: 'node/files/folders/versions.pml',
+    file: 'node/extras/files/folders/versions.pml',
     bounds: { DEVICES: 3, VERSIONS: 5 },
     larger: { VERSIONS: 6 },
     traced: { VERSIONS: 60 },
     seeds: 12,
   },
   agents: {
-    file: 'node/compute/agents/ownership.pml',
+    file: 'node/extras/compute/agents/ownership.pml',
     bounds: { NODES: 3, GENERATIONS: 3, LETTERS: 3 },
     larger: { GENERATIONS: 4, LETTERS: 4 },
     traced: { GENERATIONS: 100, LETTERS: 200 },

@@ -4,7 +4,7 @@ const inFile =
   (file: string) =>
   (from: string, to: string): Mutant => ({ file, from, to })
 
-const leases = inFile('node/ops/maintenance/leases.ts')
+const leases = inFile('node/extras/ops/maintenance/leases.ts')
 const recoverer = inFile('consensus/chain/recovery/recoverer.ts')
 const generation = inFile('consensus/cell-state/generation.ts')
 const swap = inFile('node/mesh/cell/recovery/directory-swap.ts')
@@ -13,13 +13,15 @@ const reportPool = inFile('consensus/chain/report-pool.ts')
 const ownReports = inFile('node/sensing/coherence/reports/own-reports.ts')
 const newcomers = inFile('node/mesh/chain/newcomers.ts')
 const reconciler = inFile('node/files/pins/reconciler.ts')
-const version = inFile('node/files/folders/format/version.ts')
-const steps = inFile('node/compute/agents/steps/step-commands.ts')
+const version = inFile('node/extras/files/folders/format/version.ts')
+const steps = inFile('node/extras/compute/agents/steps/step-commands.ts')
 
 /** For each model and each planted defect that breaks its safety, the same defect in the real code. */
 export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly Mutant[]>>>> = {
   lease: {
-    IGNORES_TURNS: [inFile('node/ops/maintenance/turn.ts')('isInTime && others.every(', 'isInTime || others.every(')],
+    IGNORES_TURNS: [
+      inFile('node/extras/ops/maintenance/turn.ts')('isInTime && others.every(', 'isInTime || others.every('),
+    ],
     WITHDRAWS_A_RENEWAL: [leases('earlier ?? endLeaseIf', 'endLeaseIf')],
     RELIES_ON_ANY_LEASE: [leases(' && labels[LEASE_LABEL] === text', '')],
     OVERLOOKS_A_RESTART: [leases('hasRestarted(leaseOf(text)!, node.status.startedAt)', 'false')],
@@ -92,22 +94,25 @@ export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly M
   },
   folders: {
     SWAPS_ANY_HEAD: [
-      inFile('node/files/folders/home/commands.ts')('?? null) !== was)', '?? null) === -1)'),
+      inFile('node/extras/files/folders/home/commands.ts')('?? null) !== was)', '?? null) === -1)'),
       version('const hasFallen =', 'return; const hasFallen ='),
     ],
     ACCEPTS_AN_OLDER_LIST: [version('!continuesAccess(previous, next)', 'false')],
     UNSHARE_KEEPS_THE_KEY: [
-      inFile('node/files/folders/device/sharing.ts')('[identityOf(), ...keyring.identities]', 'keyring.identities'),
+      inFile('node/extras/files/folders/device/sharing.ts')(
+        '[identityOf(), ...keyring.identities]',
+        'keyring.identities',
+      ),
     ],
     WRITERS_SIGN_LISTS: [
-      inFile('node/files/folders/format/access.ts')("roleOf(newest, peerIdOf(signer)) !== 'owner'", 'false'),
+      inFile('node/extras/files/folders/format/access.ts')("roleOf(newest, peerIdOf(signer)) !== 'owner'", 'false'),
     ],
     TAKES_ANY_SIGNER: [
       version("?? 'reader') === 'reader'", "?? 'writer') === 'reader'"),
       version("=== 'reader')", "=== '')"),
     ],
     TRUSTS_AN_UNCOMMITTED_LIST: [
-      inFile('node/files/folders/home/server.ts')(
+      inFile('node/extras/files/folders/home/server.ts')(
         "if (role === 'owner' ||",
         "if (op === 'commit' || role === 'owner' ||",
       ),
@@ -118,7 +123,10 @@ export const MUTANTS: Readonly<Record<string, Readonly<Record<string, readonly M
     IGNORES_THE_STEP_COUNT: [steps('steps !== item.step || ', '')],
     IGNORES_THE_MAILBOX: [steps('!draft.has(mail.keyOf(consumed))', 'false')],
     MOVE_KEEPS_THE_GENERATION: [
-      inFile('node/compute/agents/commands.ts')('Math.max(draft.index, agent.generation + 1)', 'agent.generation'),
+      inFile('node/extras/compute/agents/commands.ts')(
+        'Math.max(draft.index, agent.generation + 1)',
+        'agent.generation',
+      ),
     ],
   },
 }

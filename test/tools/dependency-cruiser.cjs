@@ -126,7 +126,7 @@ module.exports = {
       from: {
         path: '^(node|protocols|consensus|wasm)/',
         // The packer prefers the native esbuild, an optional peer, and works without it.
-        pathNot: ['^node/app/page/browser/', '^node/compute/sandbox/esbuild\\.ts$'],
+        pathNot: ['^node/extras/app/page/browser/', '^node/extras/compute/sandbox/esbuild\\.ts$'],
       },
       to: { dependencyTypes: ['npm-dev'], dependencyTypesNot: ['type-only'] },
     },

@@ -14,9 +14,9 @@ const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
 const OUTSIDE_A_NODE = [
   'node/mesh/cell/recovery/start-generation.ts',
   'node/base/cli/time-argument.ts',
-  'node/state/kv/transfer/copy.ts',
-  'node/state/kv/transfer/types.ts',
-  'node/ops/maintenance/api-source.ts',
+  'node/extras/state/kv/transfer/copy.ts',
+  'node/extras/state/kv/transfer/types.ts',
+  'node/extras/ops/maintenance/api-source.ts',
   'node/ops/recover/new-key.ts',
   'node/ops/status/doctor/bundle.ts',
   'protocols/admission/genesis.ts',

@@ -30,7 +30,7 @@ describe('the tiers of the tests', () => {
       'test/integration/files/pin-rights.test.ts',
     ])
     expect(findFeatureTests('pins')).not.to.include('test/unit/app/ping.test.ts')
-    expect(findFeatureTests('node/compute/models/')).to.include('test/integration/compute/models.test.ts')
+    expect(findFeatureTests('node/extras/compute/models/')).to.include('test/integration/extras/compute/models.test.ts')
     expect(findFeatureTests('nonesuch')).to.deep.equal([])
     expect(FEATURES.filter((folder) => findFeatureTests(folder).length === 0)).to.deep.equal([])
   })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { runSeed } from '../faults/folders/run.ts'
+import { runSeed } from '../faults/extras/folders/run.ts'
 import { Operators } from '../helpers/chain/operators.ts'
 import { startKairos } from '../helpers/kairos.ts'
 import { eventually } from '../helpers/processes.ts'

@@ -1,8 +1,8 @@
 /** Connects the node, the tray and the window. */
 import { join } from 'node:path'
-import type { makeCode } from '../../../node/app/page/routes.ts'
+import type { makeCode } from '../../../node/extras/app/page/routes.ts'
 import { resolvePaths } from '../../../node/base/config/paths.ts'
-import type { pauseFolder } from '../../../node/files/folders/device/routes.ts'
+import type { pauseFolder } from '../../../node/extras/files/folders/device/routes.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Kairos } from './kairos.ts'
 import { Notices, type Notice } from './notices.ts'

@@ -1,7 +1,7 @@
 /** Decides what the tray shows. */
-import type { FolderRow } from '../../../node/files/folders/device/routes.ts'
+import type { FolderRow } from '../../../node/extras/files/folders/device/routes.ts'
 import type { PeerRow } from '../../../node/mesh/network/schemas.ts'
-import type { Alert } from '../../../node/ops/watch/routes.ts'
+import type { Alert } from '../../../node/extras/ops/watch/routes.ts'
 import { diskSentence, sentenceFor, type Failure } from './sentences.ts'
 
 export type State = 'in sync' | 'syncing' | 'paused' | 'offline' | 'needs attention'

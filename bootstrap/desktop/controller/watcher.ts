@@ -1,7 +1,7 @@
 /** Follows the folders, connections, alerts and reminders of the running node. */
-import type { FolderRow, listFolders, showFolder } from '../../../node/files/folders/device/routes.ts'
+import type { FolderRow, listFolders, showFolder } from '../../../node/extras/files/folders/device/routes.ts'
 import type { listPeers } from '../../../node/mesh/network/routes.ts'
-import type { Alert, listAlerts } from '../../../node/ops/watch/routes.ts'
+import type { Alert, listAlerts } from '../../../node/extras/ops/watch/routes.ts'
 import type { Route } from '../../../node/base/http/route.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
 import { LineSplitter } from '../../../node/base/text/lines.ts'

@@ -4,5 +4,5 @@
  * @module
  */
 export { CodedError } from '../../../protocols/shared/errors.ts'
-export { connect, type Client, type Mesh } from '../rpc/client/mesh.ts'
-export type { CallOptions, ConnectOptions, MethodInfo, Stream } from '../rpc/client/types.ts'
+export { connect, type Client, type Mesh } from '../../extras/app/rpc/client/mesh.ts'
+export type { CallOptions, ConnectOptions, MethodInfo, Stream } from '../../extras/app/rpc/client/types.ts'

@@ -53,15 +53,15 @@ export { verifyStrict, type Verifier } from '../../../consensus/light/strict.ts'
 export { cidText, parseCheckpoint, parseCid, type Checkpoint } from '../../../consensus/light/text.ts'
 export { verifyExport, type ExportTrust, type VerifiedExport } from '../../../consensus/light/verify-export.ts'
 export type { UnknownReason } from '../../../protocols/signals/tracks.ts'
-export type { Columns } from '../../sensing/readings/format/columns.ts'
-export type { Unzstd } from '../../sensing/readings/format/segment.ts'
-export type { ComparedSite, PastComparison } from '../../sensing/readings/past/comparison.ts'
-export type { Gap, SiteStatistics } from '../../sensing/readings/past/statistics.ts'
+export type { Columns } from '../../extras/sensing/readings/format/columns.ts'
+export type { Unzstd } from '../../extras/sensing/readings/format/segment.ts'
+export type { ComparedSite, PastComparison } from '../../extras/sensing/readings/past/comparison.ts'
+export type { Gap, SiteStatistics } from '../../extras/sensing/readings/past/statistics.ts'
 export {
   MAX_READINGS_PROOF_BYTES,
   verifyReadings,
   type ReadingsTrust,
   type VerifiedReadings,
   type VerifiedSite,
-} from '../../sensing/readings/proof/on-demand.ts'
+} from '../../extras/sensing/readings/proof/on-demand.ts'
 export type { Validator } from '../../../wasm/bft/types.ts'

@@ -1,4 +1,4 @@
-// What a node has its TPM do to prove itself. node/mesh/attest/spec.md describes the proofs.
+// What a node has its TPM do to prove itself. node/extras/mesh/attest/spec.md describes the proofs.
 import { createHmac, hash } from 'node:crypto'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isRefusal, REASONS, withTpm, type Tpm } from './tpm.ts'

@@ -1,5 +1,5 @@
 import { takeOver, memoryPins, pins, unpin, type Draft, type Tree } from '../../../consensus/cell-state/index.ts'
-import { channelMap } from '../channels/index.ts'
+import { channelMap } from '../../extras/ops/channels/index.ts'
 import { printable } from '../../base/cli/text.ts'
 import type { Identity } from './identity.ts'
 import { holdsSecrets, secrets } from '../../mesh/cell/index.ts'

@@ -11,7 +11,7 @@ import { writeNew } from '../../base/cli/output.ts'
 import { openNodeKey, sealOf } from '../../base/sealing/node-key.ts'
 import { ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
 import { formatNodeKey } from '../../base/storage/key-file.ts'
-import { exchangeOwner } from '../../files/folders/index.ts'
+import { exchangeOwner } from '../../extras/files/folders/index.ts'
 import {
   certifiedName,
   createLookout,

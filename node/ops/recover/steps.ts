@@ -30,7 +30,7 @@ import {
 } from '../../mesh/chain/index.ts'
 import { resetClock, trustClock } from '../../mesh/time-api/index.ts'
 import { placesOf, runRestore } from '../backup/index.ts'
-import { cancelReplacement } from '../replace/index.ts'
+import { cancelReplacement } from '../../extras/ops/replace/index.ts'
 import { keepOn, recoverWith } from './advice.ts'
 import { liveLeader } from './diagnose-cell.ts'
 import { pathsOf, type LocalNode } from './local-node.ts'

@@ -10,7 +10,7 @@ import {
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { certificateCodec } from '../../../protocols/admission/index.ts'
-import { listFolderOwners } from '../../files/folders/index.ts'
+import { listFolderOwners } from '../../extras/files/folders/index.ts'
 import { originOf } from '../../mesh/cell/index.ts'
 import type { Member, StoredCell } from './routes.ts'
 

@@ -155,7 +155,7 @@ function registerRecover(memory: Command, io: Io): void {
 }
 
 async function loadKey(io: Io, file: string): Promise<string> {
-  const { readKey } = await import('../../files/folders/index.ts')
+  const { readKey } = await import('../../extras/files/folders/index.ts')
   return readKey(io, file).catch((error: unknown) => {
     if (!(error instanceof CodedError) || error.code !== 'E_FOLDER_KEY') throw error
     throw new CodedError('E_MEMORY_KEY', error.message, {
@@ -166,7 +166,8 @@ async function loadKey(io: Io, file: string): Promise<string> {
 
 /** The key is on the disk before the cell encrypts anything to it. @returns its public half */
 async function provideKey(io: Io, file: string): Promise<string> {
-  const { checkKeyPlace, formatIdentity, identityOf, parseIdentities } = await import('../../files/folders/index.ts')
+  const { checkKeyPlace, formatIdentity, identityOf, parseIdentities } =
+    await import('../../extras/files/folders/index.ts')
   if (file !== '-' && !existsSync(file) && !/AGE-SECRET-KEY-1/i.test(file)) {
     await checkKeyPlace(createClient(io), file)
     await writeNew(file, [Buffer.from(`${formatIdentity(identityOf())}\n`)], 0o600, true)

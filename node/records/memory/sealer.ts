@@ -4,7 +4,7 @@ import { execute, isMemoryPin, memberOf, pinOf } from '../../../consensus/cell-s
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { hosting } from '../../files/hosting/index.ts'
+import { hosting } from '../../extras/files/hosting/index.ts'
 import { checkStored, copiesOf } from '../../files/pins/index.ts'
 import { Coverage, findWriter, journal, type Part } from '../journal/index.ts'
 import { memorySet, memorySetKeys, type Settings } from './commands.ts'

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { WASI } from 'node:wasi'
-import { Sandbox } from '../../../node/compute/sandbox/index.ts'
+import { Sandbox } from '../../../node/extras/compute/sandbox/index.ts'
 import { Operators } from '../../helpers/chain/operators.ts'
 import { eventually } from '../../helpers/processes.ts'
 import { command } from '../../helpers/compute/wasm-text.ts'

@@ -9,7 +9,7 @@ import { WebSocket } from 'ws'
 import { fillPath } from '../../../node/base/http/path-template.ts'
 import { queryOf } from '../../../node/base/http/query-of.ts'
 import { JSON_TYPE, type Route } from '../../../node/base/http/route.ts'
-import { fieldNameOf } from '../../../node/app/rpc/graphql/schema.ts'
+import { fieldNameOf } from '../../../node/extras/app/rpc/graphql/schema.ts'
 import { methodsOf } from '../../../node/base/http/methods.ts'
 import { ROUTES } from './routes.ts'
 

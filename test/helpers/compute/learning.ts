@@ -1,5 +1,5 @@
 import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
-import { cidOf, planCodec, settingsSchema } from '../../../node/compute/learn/formats.ts'
+import { cidOf, planCodec, settingsSchema } from '../../../node/extras/compute/learn/formats.ts'
 
 export const CELLS = ['alpha', 'beta', 'gamma']
 export const keyOf = (n: number) => generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(n + 1))

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { encodeScript, type Sandbox, type Script } from '../../../node/compute/sandbox/index.ts'
+import { encodeScript, type Sandbox, type Script } from '../../../node/extras/compute/sandbox/index.ts'
 
 /** Runs a script as a job. @returns the JSON that it prints, or the message of its failure */
 export async function runScript(sandbox: Sandbox, script: Script, limits = {}) {

@@ -1,6 +1,6 @@
 import { steadyClock } from '../../../node/base/host/wall-clock.ts'
-import { Merger } from '../../../node/files/folders/sync/merger.ts'
-import type { plan } from '../../../node/files/folders/sync/plan.ts'
+import { Merger } from '../../../node/extras/files/folders/sync/merger.ts'
+import type { plan } from '../../../node/extras/files/folders/sync/plan.ts'
 import type {
   Change,
   Neighbours,
@@ -8,7 +8,7 @@ import type {
   StoredEntry,
   Version,
   VersionStore,
-} from '../../../node/files/folders/sync/ports.ts'
+} from '../../../node/extras/files/folders/sync/ports.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
 
 /** Stored versions in memory, without encryption. */

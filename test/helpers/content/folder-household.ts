@@ -1,4 +1,4 @@
-import { offersPage, offersRequest, sliceRequest } from '../../../node/files/folders/sync/direct/schemas.ts'
+import { offersPage, offersRequest, sliceRequest } from '../../../node/extras/files/folders/sync/direct/schemas.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Device, MemoryVersions } from './folder-devices.ts'
 

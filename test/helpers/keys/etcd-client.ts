@@ -5,8 +5,8 @@ import { request as httpsRequest } from 'node:https'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { json } from 'node:stream/consumers'
-import { FrameReader } from '../../../node/state/etcd/frames.ts'
-import { METHODS } from '../../../node/state/etcd/messages.ts'
+import { FrameReader } from '../../../node/extras/state/etcd/frames.ts'
+import { METHODS } from '../../../node/extras/state/etcd/messages.ts'
 
 /** The address and the owner's token of the node in a directory. */
 export async function endpointOf(directory: string) {

@@ -2,9 +2,9 @@ import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../
 import { applyBatch, kvBatch } from '../../../consensus/kv/commands.ts'
 import { LIMITS } from '../../../consensus/kv/limits.ts'
 import { Commands } from '../../../node/mesh/cell/commands.ts'
-import { COMMANDS } from '../../../node/state/kv/commands.ts'
-import { LeaseTimers } from '../../../node/state/kv/lease-timers.ts'
-import { LocalStore } from '../../../node/state/kv/local-store.ts'
+import { COMMANDS } from '../../../node/extras/state/kv/commands.ts'
+import { LeaseTimers } from '../../../node/extras/state/kv/lease-timers.ts'
+import { LocalStore } from '../../../node/extras/state/kv/local-store.ts'
 import { steadyClock } from '../../../node/base/host/wall-clock.ts'
 
 /** The real commands. With `deletedAtOnce`, a few keys are enough for a deletion that hides them. */

@@ -4,7 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { request } from 'node:https'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
-import { certifyServer, createAuthority } from '../../../node/state/tokens/x509.ts'
+import { certifyServer, createAuthority } from '../../../node/extras/state/tokens/x509.ts'
 import { freePort } from '../ports.ts'
 
 const DAY_MS = 86_400_000

@@ -1,4 +1,4 @@
-import { SeriesSet } from '../../../node/ops/watch/series.ts'
+import { SeriesSet } from '../../../node/extras/ops/watch/series.ts'
 import { gaussian, mulberry32 } from '../../../node/sensing/inputs/ingest/index.ts'
 import { MemorySublevel } from '../storage/memory-sublevel.ts'
 

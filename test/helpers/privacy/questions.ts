@@ -5,7 +5,7 @@
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
-import { specCodec } from '../../../node/compute/jobs/spec.ts'
+import { specCodec } from '../../../node/extras/compute/jobs/spec.ts'
 import { requestCodec as blocksCodec } from '../../../protocols/blocks/index.ts'
 import { PIN_OPS } from '../../../protocols/pins/index.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { readSegment } from '../../../node/sensing/readings/segments.ts'
+import { readSegment } from '../../../node/extras/sensing/readings/segments.ts'
 import { eventually, type Stage } from '../processes.ts'
 
 export type Pair = [timeUs: number, value: number]

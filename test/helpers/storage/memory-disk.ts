@@ -1,5 +1,5 @@
 import { basename, dirname, sep } from 'node:path'
-import type { Content, Disk, Facts } from '../../../node/files/folders/sync/disk.ts'
+import type { Content, Disk, Facts } from '../../../node/extras/files/folders/sync/disk.ts'
 
 /** The product joins paths with the separator of the system. */
 const slashed = (path: string): string => path.replaceAll(sep, '/')

@@ -1,5 +1,5 @@
-import { AlertTracker } from '../../../node/ops/watch/tracker.ts'
-import { SignalFacts } from '../../../node/ops/watch/signal-facts.ts'
+import { AlertTracker } from '../../../node/extras/ops/watch/tracker.ts'
+import { SignalFacts } from '../../../node/extras/ops/watch/signal-facts.ts'
 import { compareSites } from '../../../node/sensing/signals/compare.ts'
 import { SlotSeries } from '../../../node/sensing/signals/sites.ts'
 

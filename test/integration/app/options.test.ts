@@ -217,7 +217,7 @@ describe('the options of all verbs and routes', () => {
         'cell recover': ['--yes', () => stage.stopAllBut([]).then(readPlan)],
       }
       const offering = verbs.filter(({ options }) => options.some(({ long }) => long === '--dry-run'))
-      // `learn join` needs three operators, so test/integration/compute/learn.test.ts has its case.
+      // `learn join` needs three operators, so test/integration/extras/compute/learn.test.ts has its case.
       assert.deepEqual(
         new Set(offering.map((verb) => listWords(verb).join(' '))),
         new Set([...Object.keys(cases), 'learn join']),

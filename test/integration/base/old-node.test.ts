@@ -5,7 +5,7 @@ import { cp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import manifest from '../../../package.json' with { type: 'json' }
-import { changeLaunchState, readLaunchState, releasePath } from '../../../node/ops/update/launch-state.ts'
+import { changeLaunchState, readLaunchState, releasePath } from '../../../node/extras/ops/update/launch-state.ts'
 import { Checkout } from '../../helpers/checkout.ts'
 import { BIN, cleanEnv, ROOT } from '../../helpers/kairos.ts'
 import { LONGEST_START_MS, Stage } from '../../helpers/processes.ts'

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { expect } from 'chai'
 import { resolvePaths } from '../../../node/base/config/paths.ts'
 import { openDatabase } from '../../../node/base/storage/database.ts'
-import { surroundingsOf } from '../../../node/ops/update/method.ts'
+import { surroundingsOf } from '../../../node/extras/ops/update/method.ts'
 import type { Ended } from '../../helpers/kairos.ts'
 import { eventually, Stage } from '../../helpers/processes.ts'
 import { SoftwareTpm } from '../../helpers/servers/swtpm.ts'
@@ -214,7 +214,7 @@ describe('a sealed node key', () => {
     await writeFile(release, `console.log(require('fs').readFileSync(process.env.KAIROS_PASSPHRASE_FILE, 'utf8'))`)
     await writeFile(
       launcher,
-      `import { become, Children } from '${new URL('../../../node/ops/update/child.ts', import.meta.url)}'
+      `import { become, Children } from '${new URL('../../../node/extras/ops/update/child.ts', import.meta.url)}'
       const program = { bin: ${JSON.stringify(release)} }
       become(program)
       await new Children(false).run(program)`,

@@ -1,5 +1,5 @@
 // The log of the agents' simulation, as far as it concerns the agent `second`, which only handles letters.
-import { agentRecords, heads } from '../../../node/compute/agents/records.ts'
+import { agentRecords, heads } from '../../../node/extras/compute/agents/records.ts'
 import { AgentSimulation } from '../../simulation/agents.ts'
 
 const AGENT = 'second'

@@ -1,7 +1,7 @@
 // The real `askToStop` and `endFinishedLeases`, whose reads and writes of labels are let through one at a time.
-import { hasRestarted, LEASE_LABEL, LEASE_MS, leaseOf } from '../../../node/ops/maintenance/lease.ts'
-import { endFinishedLeases } from '../../../node/ops/maintenance/leases.ts'
-import { askToStop, releaseLease } from '../../../node/ops/maintenance/stop.ts'
+import { hasRestarted, LEASE_LABEL, LEASE_MS, leaseOf } from '../../../node/extras/ops/maintenance/lease.ts'
+import { endFinishedLeases } from '../../../node/extras/ops/maintenance/leases.ts'
+import { askToStop, releaseLease } from '../../../node/extras/ops/maintenance/stop.ts'
 import { cellOf, NOW } from '../../helpers/stop-source.ts'
 
 const NODES = ['b', 'c']

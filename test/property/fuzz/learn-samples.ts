@@ -1,4 +1,4 @@
-import { planCodec, postCodec } from '../../../node/compute/learn/formats.ts'
+import { planCodec, postCodec } from '../../../node/extras/compute/learn/formats.ts'
 import { planOf } from '../../helpers/compute/learning.ts'
 
 const { plan, id } = planOf()

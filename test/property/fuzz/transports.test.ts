@@ -1,12 +1,12 @@
 import { expect } from 'chai'
 import * as fc from 'fast-check'
 import { GraphQLError } from 'graphql'
-import { parseWithinLimits } from '../../../node/app/rpc/graphql/documents.ts'
-import { errorText, parseMessage } from '../../../node/app/rpc/rpc-messages.ts'
+import { parseWithinLimits } from '../../../node/extras/app/rpc/graphql/documents.ts'
+import { errorText, parseMessage } from '../../../node/extras/app/rpc/rpc-messages.ts'
 import { LineSplitter } from '../../../node/base/text/lines.ts'
 import { openRpc } from '../../helpers/api/rpc.ts'
 import { rounds } from '../../helpers/seeds.ts'
-import { startScene, TOKEN } from '../../unit/app/rpc/scene.ts'
+import { startScene, TOKEN } from '../../unit/extras/app/rpc/scene.ts'
 
 const RUNS = { seed: 40, numRuns: rounds(1000) }
 const value = fc.jsonValue({ maxDepth: 2 })

@@ -19,7 +19,7 @@ const ADAPTATIONS: Change[] = [
   // What follows the imports becomes a function, so that one copy of the modules can run one command after another.
   ['/node/main.ts', /\n\n([^]*)/, '\nglobalThis.runMain = async () => {\n$1}'],
   // Folders do their cryptography in the main thread, as they do wherever a worker cannot start.
-  ['/node/files/folders/format/cipher-thread.ts', 'let cannotStart = false', 'let cannotStart = true'],
+  ['/node/extras/files/folders/format/cipher-thread.ts', 'let cannotStart = false', 'let cannotStart = true'],
   // A tester that defines these functions can make a node lie, as world/features/liars.ts does.
   [
     '/protocols/sync/serve.ts',

@@ -108,7 +108,7 @@ export const MUTANTS: Record<string, Mutant> = {
     check: /no epoch signs the clocks as they are/,
   },
   'checkpoint-in-doubt': {
-    changes: [['node/files/folders/home/upkeep.ts', ' || isUnconfirmed', '']],
+    changes: [['node/extras/files/folders/home/upkeep.ts', ' || isUnconfirmed', '']],
     check: /a version leaves the history early/,
   },
   'unguarded-old-date': {
@@ -117,8 +117,8 @@ export const MUTANTS: Record<string, Mutant> = {
   },
   'unmounted-drive-deletes': {
     changes: [
-      ['node/files/folders/sync/marker.ts', /if \(facts !== undefined && .*/, 'return facts ?? {}'],
-      ['node/files/folders/sync/folder.ts', 'return known !== null &&', 'return false &&'],
+      ['node/extras/files/folders/sync/marker.ts', /if \(facts !== undefined && .*/, 'return facts ?? {}'],
+      ['node/extras/files/folders/sync/folder.ts', 'return known !== null &&', 'return false &&'],
     ],
     check: /a folder loses a file/,
   },

@@ -132,7 +132,7 @@ export const SUITES: Suite[] = [
   {
     name: 'models',
     command: testTier('models'),
-    parts: packagingOf('models', 'node/compute/models'),
+    parts: packagingOf('models', 'node/extras/compute/models'),
     debian: 'espeak-ng',
     conda: { 'llama-server': 'llama.cpp' },
   },

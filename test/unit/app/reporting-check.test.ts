@@ -1,5 +1,5 @@
 import { expect } from 'chai'
-import { findingFacts } from '../../../node/ops/watch/node-facts.ts'
+import { findingFacts } from '../../../node/extras/ops/watch/node-facts.ts'
 import { reporting } from '../../../node/ops/status/checks.ts'
 
 describe('the check of the reports of two operators', () => {

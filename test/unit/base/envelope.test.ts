@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { decrypt, encrypt } from '../../../node/base/sealing/cipher.ts'
-import { Vault } from '../../../node/compute/agents/vault.ts'
+import { Vault } from '../../../node/extras/compute/agents/vault.ts'
 import { sealFor, unsealFor } from '../../../node/mesh/cell/secret-box.ts'
 
 const KEY = Buffer.alloc(32, 7)

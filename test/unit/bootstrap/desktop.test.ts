@@ -17,9 +17,9 @@ import {
   type Folder,
   type View,
 } from '../../../bootstrap/desktop/controller/status.ts'
-import { findCause } from '../../../node/files/folders/sync/causes.ts'
+import { findCause } from '../../../node/extras/files/folders/sync/causes.ts'
 import type { Preview } from '../../../node/mesh/membership/preview.ts'
-import type { Alert } from '../../../node/ops/watch/routes.ts'
+import type { Alert } from '../../../node/extras/ops/watch/routes.ts'
 
 const folder = (more: Partial<Folder> = {}): Folder => ({
   id: 'a',

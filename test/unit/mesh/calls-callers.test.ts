@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { callerOf } from '../../../node/mesh/calls/callers.ts'
-import { limitedCaller } from '../../../node/state/tokens/caller.ts'
+import { limitedCaller } from '../../../node/extras/state/tokens/caller.ts'
 import { headCodec } from '../../../protocols/calls/wire.ts'
 
 describe('the caller behind a call of a peer', () => {

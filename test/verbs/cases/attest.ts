@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { makeSnp } from '../../helpers/confidential.ts'
 import type { Cases } from '../scene.ts'
 
-/** The shared nodes have no TPM. test/integration/mesh/attest.test.ts gives its nodes one. */
+/** The shared nodes have no TPM. test/integration/extras/mesh/attest.test.ts gives its nodes one. */
 export const CASES: Cases = {
   attest: { args: ['two'], says: /E_ATTEST_UNENROLLED/, has: false, codes: [4] },
   'attest verify': {

@@ -8,7 +8,7 @@ async function added(s: Scene): Promise<string> {
   return args[0]
 }
 
-// The scene has one operator. test/integration/compute/learn.test.ts runs the verbs that need three.
+// The scene has one operator. test/integration/extras/compute/learn.test.ts runs the verbs that need three.
 export const CASES: Cases = {
   'data add': { args: adding, says: /budget of ε = 8/, has: 'budget' },
   'data ls': { args: async (s) => (await added(s), []), says: /NAME +ROWS/, has: 'dataSets' },

@@ -1,7 +1,7 @@
 import { makeSigners } from '../../helpers/update-releases.ts'
 import type { Cases } from '../scene.ts'
 
-/** The shared nodes run inside the test, and so cannot restart. test/faults/update.test.ts installs releases. */
+/** The shared nodes run inside the test, and so cannot restart. test/faults/extras/update.test.ts installs releases. */
 export const CASES: Cases = {
   'update trust': {
     async args(scene) {

@@ -1,7 +1,7 @@
 import { eventually } from '../../helpers/processes.ts'
 import type { Case, Cases } from '../scene.ts'
 
-/** The shared nodes do not enable faults. test/integration/ops/upkeep.test.ts injects each of them. */
+/** The shared nodes do not enable faults. test/integration/extras/ops/upkeep.test.ts injects each of them. */
 const REFUSED: Case = { args: ['--for', '1s'], says: /E_CHAOS_OFF|not enabled/, has: false, codes: [8] }
 
 export const CASES: Cases = {

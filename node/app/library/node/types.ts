@@ -11,7 +11,7 @@ import type { StatusDocument } from '../../../ops/status/schemas.ts'
 import type { CoherenceDocument } from '../../../sensing/coherence/schemas.ts'
 import type { MemoryDocument } from '../../../records/journal/schemas.ts'
 import type { addSignal, pushReadings } from '../../../sensing/signals/routes.ts'
-import type { CallOptions } from '../../rpc/client/types.ts'
+import type { CallOptions } from '../../../extras/app/rpc/client/types.ts'
 import type { EventType } from './events.ts'
 
 /** A `Date`, Unix milliseconds, or a text as on the command line: `2026-03-01T12:00Z`, or how long ago, such as `7d`. */

@@ -1,6 +1,6 @@
 // kad-dht dials more peers than a site or a node in low power may have, and its records miss some of the closest peers.
 // Only the timing of its self-query has options.
-// Tests: test/integration/mesh/network/patches.test.ts, test/integration/files/public-peer-dht.test.ts
+// Tests: test/integration/mesh/network/patches.test.ts, test/integration/extras/files/public-peer-dht.test.ts
 import { createHash } from 'node:crypto'
 import type { AbortOptions, PeerId, PeerInfo } from '@libp2p/interface'
 import type { KadDHT, KadDHTComponents, QueryEvent } from '@libp2p/kad-dht'

@@ -1,6 +1,6 @@
 // The WebSocket listener has no options that limit messages or sockets before their upgrade.
 // It can neither share a port nor replace its certificate in place.
-// Tests: test/integration/mesh/network/web-sockets.test.ts, test/integration/mesh/https.test.ts
+// Tests: test/integration/mesh/network/web-sockets.test.ts, test/integration/extras/mesh/https.test.ts
 import type { EventEmitter } from 'node:events'
 import type { IncomingMessage } from 'node:http'
 import type { Server, Socket } from 'node:net'

@@ -20,7 +20,7 @@ import { bytesOfKey, KeyView, type KeyRecord } from '../../../../consensus/kv/in
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { isSetName, namesIn, versionsOf } from '../../../files/names/index.ts'
 import { agreedNames, claimsOn, exportRowOf, pinExportRow, type NameValue } from '../../../files/pins/index.ts'
-import { listLostRevocations } from '../../../state/tokens/index.ts'
+import { listLostRevocations } from '../../../extras/state/tokens/index.ts'
 import { compareSettings } from './settings.ts'
 
 const ALL_KEYS = { from: '', to: undefined }

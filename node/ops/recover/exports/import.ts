@@ -5,8 +5,8 @@ import type { NodeContext } from '../../../base/host/node-context.ts'
 import { OWNER } from '../../../base/http/caller.ts'
 import { isSetName, nameSet, newestOf } from '../../../files/names/index.ts'
 import { agreedNames } from '../../../files/pins/index.ts'
-import { kv } from '../../../state/kv/index.ts'
-import { tokenRevoke } from '../../../state/tokens/index.ts'
+import { kv } from '../../../extras/state/kv/index.ts'
+import { tokenRevoke } from '../../../extras/state/tokens/index.ts'
 import type { ExportRow } from './differences.ts'
 
 const AT_ONCE = 16

@@ -1,7 +1,7 @@
 // The export lists the settings that differ, unless the common state shows that only the cell has changed them. A person repeats them.
 import { entries, featureMapKeys, get, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { CommonState } from '../../../../consensus/cell-state/common-state.ts'
-import { agreedPolicy } from '../../../state/tokens/index.ts'
+import { agreedPolicy } from '../../../extras/state/tokens/index.ts'
 import type { Rows } from './differences.ts'
 
 /** The values of a busy map also change without a person, so only its keys are compared. */

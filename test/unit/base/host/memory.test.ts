@@ -1,9 +1,9 @@
 import { expect } from 'chai'
 import { readFileSync } from 'node:fs'
 import { setImmediate as turn } from 'node:timers/promises'
-import { Engine } from '../../../../node/compute/agents/engine.ts'
+import { Engine } from '../../../../node/extras/compute/agents/engine.ts'
 import { ProgramMemory, programMemory } from '../../../../node/base/host/memory.ts'
-import { beside, Runner } from '../../../../node/compute/sandbox/runner.ts'
+import { beside, Runner } from '../../../../node/extras/compute/sandbox/runner.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { needs } from '../../../helpers/systems.ts'
 
@@ -70,7 +70,7 @@ describe('the memory for programs', () => {
   it('is taken from a runner before the node when the kernel runs out', async function () {
     needs(this, 'Linux')
     const runner = new Runner('low')
-    const script = beside(import.meta.resolve('../../../../node/compute/sandbox/runner.ts'), 'job-worker')
+    const script = beside(import.meta.resolve('../../../../node/extras/compute/sandbox/runner.ts'), 'job-worker')
     runner.open({ script, onMessage() {}, onEnd() {} })
     const score = readFileSync(`/proc/${runner.pid}/oom_score_adj`, 'latin1')
     await runner.stop()

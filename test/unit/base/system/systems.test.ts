@@ -7,7 +7,7 @@ import { readAccess, restrictToUser } from '../../../../node/base/system/access-
 import { openBeacon } from '../../../../node/base/system/beacon.ts'
 import { isBadOnWindows, typedPath } from '../../../../node/base/system/names.ts'
 import { findOpenFile } from '../../../../node/base/system/output.ts'
-import { takeProof, withProof } from '../../../../node/ops/update/local-proof.ts'
+import { takeProof, withProof } from '../../../../node/extras/ops/update/local-proof.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 import { needs } from '../../../helpers/systems.ts'
 

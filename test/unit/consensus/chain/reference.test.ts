@@ -8,7 +8,7 @@ import { verifyExport } from '../../../../consensus/light/index.ts'
 import { readHeader } from '../../../../consensus/light/wire.ts'
 import { verifyEpochFile } from '../../../../node/mesh/chain/epochs/epoch-file.ts'
 import { epochText } from '../../../../node/mesh/chain/text.ts'
-import { chainFacts } from '../../../../node/ops/watch/chain-facts.ts'
+import { chainFacts } from '../../../../node/extras/ops/watch/chain-facts.ts'
 import { compared, ComparedMesh, MAINS, ONE, type Said } from './compared-mesh.ts'
 import { altered, CREATED, TestNode } from './mesh.ts'
 

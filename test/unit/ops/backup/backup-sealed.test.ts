@@ -1,10 +1,10 @@
 import { expect } from 'chai'
 import { Draft } from '../../../../consensus/cell-state/draft.ts'
 import { initialState } from '../../../../consensus/cell-state/index.ts'
-import { alertMap } from '../../../../node/ops/watch/commands.ts'
+import { alertMap } from '../../../../node/extras/ops/watch/commands.ts'
 import { notesOnSealed, restoredState } from '../../../../node/ops/backup/state.ts'
 import { backupOf } from '../../../helpers/cell/backup-of.ts'
-import { channelMap } from '../../../../node/ops/channels/index.ts'
+import { channelMap } from '../../../../node/extras/ops/channels/index.ts'
 import { secrets } from '../../../../node/mesh/cell/index.ts'
 import { BOX_BYTES } from '../../../../node/mesh/cell/secret-box.ts'
 

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream'
 import { expect } from 'chai'
 import { analyze } from '../../../../node/sensing/coherence/index.ts'
-import { forecastOf } from '../../../../node/ops/forecast/document.ts'
-import { readRecording } from '../../../../node/ops/prediction/index.ts'
+import { forecastOf } from '../../../../node/extras/ops/forecast/document.ts'
+import { readRecording } from '../../../../node/extras/ops/prediction/index.ts'
 
 const HOUR_MS = 3_600_000
 const START = Date.UTC(2026, 0, 30)

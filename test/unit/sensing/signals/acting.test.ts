@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream'
 import { expect } from 'chai'
-import { behindMs, fittedBreath } from '../../../../node/app/page/browser/rooms/practice/fitted.ts'
+import { behindMs, fittedBreath } from '../../../../node/extras/app/page/browser/rooms/practice/fitted.ts'
 import { createIo } from '../../../../node/base/cli/io.ts'
 import { Beats, nextBeat } from '../../../../node/sensing/signals/acting/beats.ts'
 import { CommandRunner } from '../../../../node/sensing/signals/acting/exec.ts'
