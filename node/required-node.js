@@ -3,7 +3,7 @@
 /** `base/host/node-version.ts` repeats this for the library, which cannot import this file. */
 const REQUIRED_NODE = 26
 const EXIT_ERROR = 1
-/** A release that ends with this code asks its launcher to read `launch.json` again (`ops/update/launched.ts`). */
+/** A release that ends with this code asks its launcher to read `launch.json` again (`extras/ops/update/launched.ts`). */
 const RESTART_CODE = 75
 
 export const isNodeTooOld = Number.parseInt(process.versions.node, 10) < REQUIRED_NODE
@@ -18,7 +18,7 @@ export async function refuseNode() {
   process.exit(isRecorded ? RESTART_CODE : EXIT_ERROR)
 }
 
-/** Does what `failTrial` in `ops/update/launch-state.ts` does. @returns false unless a launcher has started this release on trial */
+/** Does what `failTrial` in `extras/ops/update/launch-state.ts` does. @returns false unless a launcher has started this release on trial */
 async function failTrial(reason) {
   const { hasLauncher, release } = JSON.parse(process.env.KAIROS_LAUNCHED ?? '{}')
   if (!hasLauncher) return false

@@ -74,5 +74,5 @@ function commentOf(text) {
 if (import.meta.main) {
   const { loadRoutes } = await import(new URL('app/start/api-document.js', DIST).href)
   const table = await import(new URL('base/http/methods.js', DIST).href)
-  writeFileSync(new URL('app/rpc/client/methods.d.ts', DIST), declareMethods(await loadRoutes(), table))
+  writeFileSync(new URL('extras/app/rpc/client/methods.d.ts', DIST), declareMethods(await loadRoutes(), table))
 }

@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { root } from '../../node/fresh-bundle.js'
 
-const FEATURE_INDEX = /^(dist[\\/])?node[\\/]([^\\/]+[\\/]){2}index\.[jt]s$/
+const FEATURE_INDEX = /^(dist[\\/])?node[\\/](extras[\\/])?([^\\/]+[\\/]){2}index\.[jt]s$/
 const STATIC = /^(import|export) \{([^}]*)\} from ['"](\.[^'"]*\/index\.[jt]s)['"]/gm
-const DYNAMIC = /const \{([^}]*)\} = await import\(['"](\.[^'"]*\/index\.[jt]s)['"]\)/g
+const DYNAMIC = /const \{([^}]*)\} =\s+await import\(['"](\.[^'"]*\/index\.[jt]s)['"]\)/g
 const RE_EXPORT = /^export \{([^}]*)\} from ['"]([^'"]+)['"]/gm
 
 /**

@@ -26,38 +26,33 @@ const GROUPS = Object.keys(SHARED)
 /** The files directly in node/ and the steps of the start assemble the program. */
 const PROGRAM = '^node/([^/]+$|app/start/)'
 /** These entry points pick the parts of features. If the indexes exported those parts, each would load its whole feature. */
-const ASSEMBLIES = '^node/app/(start|library|page/browser)/'
-/** The folders of the features in `CORE`, and what starts them (docs/internals/architecture.md, "The core"). */
-const CORE = [
-  'base/[^/]+',
-  'mesh/(calls|cell|chain|departures|membership|network|shares|time|time-api)',
-  'files/(content|names|pins|read|shared-content|trees)',
-  'sensing/(clocks|coherence|inputs|phase|signals)',
-  'records/(journal|witness)',
-  'ops/(admin|query|status|tasks)',
-  'app/start',
-].join('|')
+const ASSEMBLIES = '^node/(app/(start|library)|extras/app/page/browser)/'
+/** A group has a folder in the core, or one in extras/, or both. The order of SHARED spans the two. */
+const NODE = '^node/(?:extras/|(?!extras/))'
+/** The library is the package's interface to the whole program. */
+const MAY_USE_EXTRAS = '^node/(extras/|(features|index|main)\\.ts$|app/library/|records/memory/|ops/(backup|recover)/)'
 
 module.exports = {
   forbidden: [
     ...GROUPS.map((group, at) =>
       never(
         `${group}-imports-no-later-group`,
-        `^node/${group}/`,
-        `^node/(?!(${GROUPS.slice(0, at + 1).join('|')})/)[^/]+/`,
+        `${NODE}${group}/`,
+        `${NODE}(?!(${GROUPS.slice(0, at + 1).join('|')})/)[^/]+/`,
         'move the shared code to the earlier group, or let the later feature declare what it adds',
       ),
     ),
-    never(
-      'the-core-imports-nothing-optional',
-      `^node/(${CORE})/`,
-      `^node/(?!(${CORE})/)[^/]+/[^/]+/`,
-      'name the service with optionalService, or let the optional feature declare what it adds',
-    ),
+    {
+      name: 'only-the-program-imports-extras',
+      comment: 'name the service with optionalService, or let the extra declare what it adds',
+      severity: 'error',
+      from: { path: '^node/', pathNot: MAY_USE_EXTRAS },
+      to: { path: '^node/extras/' },
+    },
     never(
       'every-folder-is-in-a-group',
       '^node/',
-      `^node/(?!(${GROUPS.join('|')})/[^/]+/)[^/]+/`,
+      `${NODE}(?!(${GROUPS.join('|')})/[^/]+/)[^/]+/`,
       'put the file into a folder of one of the groups',
     ),
     {
@@ -71,7 +66,9 @@ module.exports = {
       name: 'no-circle-joins-two-folders',
       comment: 'types and lazy imports count too',
       severity: 'error',
-      from: { path: '^(node/[^/]+/[^/]+|(?:consensus|protocols|wasm|bootstrap)/[^/]+)/' },
+      from: {
+        path: '^(node/extras/[^/]+/[^/]+|node/(?!extras/)[^/]+/[^/]+|(?:consensus|protocols|wasm|bootstrap)/[^/]+)/',
+      },
       to: { circular: true, pathNot: '^$1/' },
     },
     {
@@ -85,15 +82,15 @@ module.exports = {
       name: 'features-meet-at-their-index',
       comment: 'import another feature from its index.ts, and add the name there if it is missing',
       severity: 'error',
-      from: { path: '^node/([^/]+/[^/]+)/', pathNot: ASSEMBLIES },
-      to: { path: `^node/(?!($1|base)/)[^/]+/[^/]+/`, pathNot: '^node/[^/]+/[^/]+/index\\.ts$' },
+      from: { path: `${NODE}([^/]+/[^/]+)/`, pathNot: ASSEMBLIES },
+      to: { path: `${NODE}(?!($1|base)/)[^/]+/[^/]+/`, pathNot: `${NODE}[^/]+/[^/]+/index\\.ts$` },
     },
     ...GROUPS.slice(1).flatMap((group) =>
       [...SHARED[group], `(?!(?:${SHARED[group].join('|')}|start)/)[^/]+`].map((folder, at) =>
         never(
           'features-import-one-way',
-          `^node/${group}/(${folder})/`,
-          `^node/${group}/(?!(${['$1', ...SHARED[group].slice(0, at)].join('|')})/)[^/]+/`,
+          `${NODE}${group}/(${folder})/`,
+          `${NODE}${group}/(?!(${['$1', ...SHARED[group].slice(0, at)].join('|')})/)[^/]+/`,
           'import only a folder that stands earlier in SHARED, or let the later feature declare what it adds',
         ),
       ),

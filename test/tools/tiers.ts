@@ -42,10 +42,10 @@ export const TIERS: Record<string, Tier> = {
 export const QUICK = [
   'app/main-job',
   'app/tour',
-  'files/ipfs-clients',
+  'extras/files/ipfs-clients',
   'mesh/network/connect',
   'ops/query',
-  'state/etcd',
+  'extras/state/etcd',
 ].map((name) => `test/integration/${name}.test.ts`)
 
 /** This file limits the time of an election, which holds only on an idle machine. */

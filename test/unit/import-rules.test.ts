@@ -18,7 +18,7 @@ const PLANTED = {
       [`node/${group}/low/a.ts`, `node/${GROUPS[at + 1] ?? 'later'}/high/index.ts`],
     ]),
   ),
-  'the-core-imports-nothing-optional': ['node/sensing/signals/a.ts', 'node/extras/state/kv/index.ts'],
+  'only-the-program-imports-extras': ['node/sensing/signals/a.ts', 'node/extras/state/kv/index.ts'],
   'every-folder-is-in-a-group': ['node/main.ts', 'node/stray/a.ts', 'node/mesh/loose.ts'],
   'no-feature-imports-the-program': ['node/extras/app/rpc/a.ts', 'node/features.ts', 'node/app/start/index.ts'],
   'no-circle-joins-two-folders': ['node/mesh/left/index.ts', 'node/mesh/right/index.ts'],
@@ -89,7 +89,9 @@ inFull.describe('the import rules', () => {
   }
 
   it('find each feature in the folder of its name', async () => {
-    for (const file of globSync('node/*/*/feature.ts', { cwd: ROOT }).filter((file) => !file.includes('base'))) {
+    for (const file of globSync('node/{,extras/}*/*/feature.ts', { cwd: ROOT }).filter(
+      (file) => !file.includes('base'),
+    )) {
       const names = Object.values(await import(pathToFileURL(join(ROOT, file)).href)).map((feature) => feature.name)
       assert.ok(names.includes(basename(dirname(file))), file)
     }

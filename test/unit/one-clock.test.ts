@@ -6,7 +6,8 @@ import { declaredList } from '../../node/base/host/catalog.ts'
 
 const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
   .filter(
-    (path) => !/^node\/(base\/cli|files\/trees|app\/library|app\/page\/browser)\/|\/cli([-/][\w-]+)?\.ts$/.test(path),
+    (path) =>
+      !/^node\/(base\/cli|files\/trees|app\/library|extras\/app\/page\/browser)\/|\/cli([-/][\w-]+)?\.ts$/.test(path),
   )
   .map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }))
 

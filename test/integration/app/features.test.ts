@@ -40,7 +40,7 @@ describe('the feature that docs/internals/adding-a-feature.md adds', () => {
     checkout = await Checkout.ofToday()
     for (const [path, text] of await exampleFiles()) await checkout.write(path, text)
     await checkout.change('node/features.ts', (table) =>
-      `import { notes } from './state/notes/feature.ts'\n${table}`.replace(
+      `import { notes } from './extras/state/notes/feature.ts'\n${table}`.replace(
         'OPTIONAL: readonly Feature[] = [',
         '$&\n  notes,',
       ),

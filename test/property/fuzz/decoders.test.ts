@@ -64,7 +64,7 @@ describe('decoders of what peers send', () => {
     const files = readdirSync(ROOT, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'))
     const defined = files
       .filter((file) => file !== join('shared', 'codec.ts'))
-      .concat('../node/compute/learn/formats.ts')
+      .concat('../node/extras/compute/learn/formats.ts')
       .flatMap((file) => [...readFileSync(join(ROOT, file), 'utf8').matchAll(/defineCodec(?:<[^(]*>)?\(\s*'([^']+)'/g)])
       .map((match) => match[1])
     expect(DECODERS.map(({ name }) => name).sort()).to.deep.equal(defined.sort())

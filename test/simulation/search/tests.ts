@@ -16,7 +16,7 @@ export const SEARCHES: Record<string, () => { files: string[]; rounds?: number }
   recovery: () => ({ files: longFiles('chain-recovery') }),
   crowd: () => ({ files: longFiles('mesh-crowd') }),
   properties: () => ({ files: ['property', 'unit'].flatMap(filesOf).filter(isRandom), rounds: 10 }),
-  kills: () => ({ files: longFiles('agents', 'blocks', 'cell', 'content-pins', 'pins') }),
+  kills: () => ({ files: longFiles('extras/agents', 'blocks', 'cell', 'content-pins', 'pins') }),
   damage: () => ({ files: longFiles('damage') }),
 }
 

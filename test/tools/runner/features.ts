@@ -3,9 +3,9 @@ import { basename, sep } from 'node:path'
 import { filesOf } from '../tiers.ts'
 
 /** The folders of the features, such as `node/files/pins`. */
-export const FEATURES = globSync('node/*/*/')
+export const FEATURES = globSync('node/{,extras/}*/*/')
   .map((folder) => folder.replaceAll(sep, '/'))
-  .filter((folder) => !folder.includes('.'))
+  .filter((folder) => !folder.includes('.') && !/^node\/extras\/[^/]+$/.test(folder))
 
 /** The other names that the tests of a feature bear. */
 const ALIASES: Record<string, string[]> = {

@@ -1,11 +1,11 @@
 /** These files take longest. They start first, so that a run does not end with one of them alone. */
 const SLOWEST = [
   'integration/app/verbs',
-  'faults/update',
-  'long/folders-verbs',
-  'long/update-neighbours',
-  'faults/rolling',
-  'faults/update-released',
+  'faults/extras/update',
+  'long/extras/folders-verbs',
+  'long/extras/update-neighbours',
+  'faults/extras/rolling',
+  'faults/extras/update-released',
   'integration/ops/backup',
   'faults/cell',
   'integration/mesh/recovery-page',

@@ -7,7 +7,7 @@ import { root } from '../../../node/fresh-bundle.js'
 import { inFull } from '../../helpers/in-full.ts'
 
 const STATIC_IMPORT = /(?:^|; )(?:import|export) (?!type )(?:\{[^}]*\}|\*(?: as \w+)?|\w+) from '([^']+)'/gm
-const indexes = globSync('node/*/*/index.ts', { cwd: root })
+const indexes = globSync('node/{,extras/}*/*/index.ts', { cwd: root })
 const source = (file: string) => readFileSync(join(root, file), 'utf8')
 const built = (file: string) => withDirectImports(source(file), join(root, file))
 
