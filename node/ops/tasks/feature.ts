@@ -1,7 +1,7 @@
 import { invalid } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 
-/** Shows and starts the node's periodic work (docs/operate/upkeep.md). */
+/** Shows and starts the node's periodic work (docs/operate/operations.md, "Tasks"). */
 export const tasks = defineFeature({
   name: 'tasks',
   helpTopic: 'Upkeep',
