@@ -10,7 +10,7 @@ const DEFAULT_KEYS = join(process.env['XDG_CONFIG_HOME'] || join(homedir(), '.co
 const VERSION = /^(?=.{1,29}$)\d+\.\d+\.\d+(-[\dA-Za-z.]+)?$/
 const USAGE = `Usage: npm run build:image -- [options]
 
-Builds the disk image of the appliance, and the file that updates an installed one (docs/features/appliance.md).
+Builds the disk image of the appliance, and the file that updates an installed one (docs/extras/appliance.md).
 
   --kiosk          show the page full screen
   --version X.Y.Z  the version of the image; by default ${PACKAGE_VERSION}

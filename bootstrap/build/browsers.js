@@ -1,5 +1,5 @@
 /**
- * The oldest browsers that the pages support. docs/features/page.md names them, node/extras/app/page/browser/older.ts turns
+ * The oldest browsers that the pages support. docs/extras/page.md names them, node/extras/app/page/browser/older.ts turns
  * older ones away, and a unit test checks the built pages. After a change, run test/tools/newer-features.ts.
  */
 export const BROWSERS = { safari: '16.4', ios: '16.4', chrome: '111', firefox: '121' }

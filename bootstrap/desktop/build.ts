@@ -1,4 +1,4 @@
-// `npm run build:desktop` makes the package of the desktop application in `.kairos/desktop` (docs/features/desktop.md).
+// `npm run build:desktop` makes the package of the desktop application in `.kairos/desktop` (docs/extras/desktop.md).
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
@@ -38,9 +38,7 @@ await main('build:desktop', async () => {
   await stageResources()
   stageScreen()
   if (process.platform !== 'linux')
-    throw new BuildError(
-      'only a .deb can be made. The files are ready for Tauri’s bundler: see docs/features/desktop.md',
-    )
+    throw new BuildError('only a .deb can be made. The files are ready for Tauri’s bundler: see docs/extras/desktop.md')
   say('the shell; its first build takes about ten minutes')
   const target = resolve(process.env['CARGO_TARGET_DIR'] ?? join(OUT, 'target'))
   const cargo = spawnSync('cargo', ['build', '--release', '--locked', '--target-dir', target], {

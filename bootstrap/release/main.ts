@@ -1,4 +1,4 @@
-// `npm run release`: makes a root of trust, or a signed release of this checkout (docs/features/updates.md).
+// `npm run release`: makes a root of trust, or a signed release of this checkout (docs/extras/updates.md).
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

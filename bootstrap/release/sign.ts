@@ -1,4 +1,4 @@
-// Makes roots of trust and signed releases in the format of TUF (docs/features/updates.md, "Make a release").
+// Makes roots of trust and signed releases in the format of TUF (docs/extras/updates.md, "Make a release").
 import {
   createHash,
   createPrivateKey,

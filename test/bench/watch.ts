@@ -13,7 +13,7 @@ const RATE_HZ = 50
 /** The time constant of a comparison is 20 slots of one second. */
 const WINDOW_S = 20
 
-/** `BENCH_SERIES` names a folder with the data of NAB and M4 (docs/features/forecasts.md, "Measuring"). */
+/** `BENCH_SERIES` names a folder with the data of NAB and M4 (docs/extras/forecasts.md, "Measuring"). */
 export async function benchWatch(): Promise<Report> {
   const folder = process.env['BENCH_SERIES']
   const figures = [...(await manySeries()), ...noise(), await outOfStep()]

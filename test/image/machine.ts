@@ -62,7 +62,7 @@ export class Machine {
     return join(this.#folder, name)
   }
 
-  /** Writes an image of `IMAGES` to a disk of the smallest size that docs/features/appliance.md allows. */
+  /** Writes an image of `IMAGES` to a disk of the smallest size that docs/extras/appliance.md allows. */
   async writeImage(image: string, disk = 'disk.raw'): Promise<void> {
     await exec('cp', ['--sparse=always', join(IMAGES, image), this.path(disk)])
     await truncate(this.path(disk), 4e9)

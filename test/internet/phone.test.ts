@@ -21,7 +21,7 @@ const FILES = {
 async function fill(directory: string): Promise<void> {
   await mkdir(join(directory, 'Holiday'))
   for (const [path, content] of Object.entries(FILES)) await writeFile(join(directory, path), content)
-  await copyFile(join(import.meta.dirname, '../../docs/features/palace.png'), join(directory, 'palace.png'))
+  await copyFile(join(import.meta.dirname, '../../docs/extras/palace.png'), join(directory, 'palace.png'))
 }
 
 describe('a phone behind a router', function () {

@@ -205,7 +205,7 @@ describe('kube-apiserver', function () {
     await expectAll()
   })
 
-  it('moves to etcd and back, as docs/features/etcd.md describes', async () => {
+  it('moves to etcd and back, as docs/extras/etcd.md describes', async () => {
     requireEtcdProgram('etcd')
     const identities = async () => (await list()).map(({ metadata }) => `${metadata.name} ${metadata.uid}`)
     const move = async (flags, ...commands) => {

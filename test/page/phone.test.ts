@@ -40,7 +40,7 @@ describe('a household with an older phone', () => {
     await stage.did('a', ['config', 'set', 'https.host', '127.0.0.1'])
     await stage.run('a')
     await mkdir(stage.path('Photos'))
-    for (const name of ['page.png', 'palace.png']) await copyFile(`docs/features/${name}`, stage.path('Photos', name))
+    for (const name of ['page.png', 'palace.png']) await copyFile(`docs/extras/${name}`, stage.path('Photos', name))
     await stage.did('a', ['folder', 'add', stage.path('Photos'), '--key-file', stage.path('photos.key')])
     browser = await chromium.launch({ executablePath: findChromium(), args: [...FLAGS, '--ignore-certificate-errors'] })
   })

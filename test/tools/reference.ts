@@ -98,7 +98,7 @@ async function routesPage(): Promise<string> {
   const routes = sortedBy(await loadRoutes(), ({ path, method }) => `${path} ${method}`)
   return page('Routes', [
     '[The HTTP API](../features/api.md) explains requests, errors and streams, and `/api/v1/openapi.json` gives the type of every\n' +
-      'parameter and answer. The last column names the [right](../features/access.md) that a capability token needs.',
+      'parameter and answer. The last column names the [right](../extras/access.md) that a capability token needs.',
     table(
       ['route', 'what it does', 'parameters', 'right'],
       routes.map((route) => [

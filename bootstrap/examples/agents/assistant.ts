@@ -1,5 +1,5 @@
 // Answers WhatsApp messages with a model of the cell, in the character that profile.json describes.
-// The function in webhook.ts sends it the messages. docs/features/functions.md, "An assistant on WhatsApp", has all steps.
+// The function in webhook.ts sends it the messages. docs/extras/functions.md, "An assistant on WhatsApp", has all steps.
 //
 //   kairos agent start assistant assistant.ts --profile profile.json --arg model=smol \
 //     --allow model.use:smol --allow notify:whatsapp

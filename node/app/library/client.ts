@@ -1,5 +1,5 @@
 /**
- * `kairos-mesh/client` calls a running node (docs/features/programs.md). This is its form for browsers.
+ * `kairos-mesh/client` calls a running node (docs/extras/programs.md). This is its form for browsers.
  *
  * @module
  */

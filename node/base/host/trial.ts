@@ -1,4 +1,4 @@
-// A release is on trial from its first start until the cell confirms it (docs/features/updates.md). The program that it has
+// A release is on trial from its first start until the cell confirms it (docs/extras/updates.md). The program that it has
 // replaced may have to run again, so the release must write nothing that this program cannot read.
 
 /** The newest version of each format that a program reads, by the format's name. */

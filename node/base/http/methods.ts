@@ -41,7 +41,7 @@ function isOffered({ path, answers }: Route): boolean {
   return path.startsWith(PREFIX) && !HTTP_ONLY.test(path.slice(PREFIX.length)) && answers.upgrade === undefined
 }
 
-/** The rule is explained in docs/features/programs.md, "Methods". */
+/** The rule is explained in docs/extras/programs.md, "Methods". */
 function nameOf({ method, path }: Route, all: readonly Route[]): string {
   const segments = path.slice(PREFIX.length).split('/')
   const words = segments.filter((segment) => !isParameter(segment))

@@ -88,7 +88,7 @@ export interface Route<P extends z.ZodObject = z.ZodObject, A extends Answers = 
   live?: Live
 }
 
-/** Describes an endless stream to the transports of docs/features/programs.md. */
+/** Describes an endless stream to the transports of docs/extras/programs.md. */
 export interface Live {
   /** The boolean parameter that makes the stream endless, if it is not always so. */
   when?: string

@@ -1,4 +1,4 @@
-// Every node loads this file. The rest of the folder loads only when a key is sealed (docs/features/sealing.md).
+// Every node loads this file. The rest of the folder loads only when a key is sealed (docs/extras/sealing.md).
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import type { Io } from '../cli/io.ts'
 import { isSealed, loadNodeKey, parseNodeKey, readKeyFile } from '../storage/key-file.ts'

@@ -13,7 +13,7 @@ import { isMissing } from './storage-error.ts'
  * protobuf in base64 – what kubo keeps as Identity.PrivKey, so a key moves between the two.
  */
 const HEADER = '# Kairos node key. Whoever reads it is this node: keep it secret, mode 0600.\n'
-/** A sealed key has this line instead, and then a line of JSON (docs/features/sealing.md). */
+/** A sealed key has this line instead, and then a line of JSON (docs/extras/sealing.md). */
 export const SEALED_HEADER = '# Kairos node key, sealed. `kairos key unseal` stores it unencrypted again.\n'
 const KEY_REMEDY = suggest`copy the file that \`kairos key export\` wrote to its place, or run ${RESTORE_KEY} with a backup`
 

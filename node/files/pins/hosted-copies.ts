@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { isoTime } from '../../base/http/shapes.ts'
 
-// The status of a pin's copies at other operators (docs/features/hosting.md).
+// The status of a pin's copies at other operators (docs/extras/hosting.md).
 
 export const cellName = z.string().regex(/^[a-z0-9][a-z0-9-]{0,31}$/, 'give the name of a cell, such as beta')
 

@@ -66,7 +66,7 @@ export const ownPinOptions = {
   ...pinOptions,
   local: z.boolean().exactOptional().describe('On a light node, pin on that node only instead of in its cell'),
 }
-/** What lets a pin cross the border of the mesh (docs/features/gateway.md). */
+/** What lets a pin cross the border of the mesh (docs/extras/gateway.md). */
 export const markOptions = {
   public: z
     .boolean()
@@ -90,7 +90,7 @@ export const shareOptions = {
     .describe('Share it with all that it links to, although no member has built it; for the owner only'),
 }
 const cells = z.array(cellName).max(16)
-/** The other operators that keep a copy (docs/features/hosting.md). */
+/** The other operators that keep a copy (docs/extras/hosting.md). */
 export const hostOptions = {
   with: cells
     .exactOptional()

@@ -16,7 +16,7 @@ export const practice = defineFeature({
   onDemand: { paths: ['/api/v1/practice/'] },
 })
 
-/** Suggests glyphs for what a person writes, and gives its reasons (docs/features/practice.md). */
+/** Suggests glyphs for what a person writes, and gives its reasons (docs/extras/practice.md). */
 export const suggestions = defineFeature({
   name: 'suggestions',
   roles: ['full', 'light'],
@@ -26,7 +26,7 @@ export const suggestions = defineFeature({
   onDemand: { paths: ['/api/v1/suggestions'] },
 })
 
-/** Reminds a person to practise, at a time of day in their own time zone (docs/features/practice.md). */
+/** Reminds a person to practise, at a time of day in their own time zone (docs/extras/practice.md). */
 export const reminders = defineFeature({
   name: 'reminders',
   needs: ['channels'],
@@ -41,7 +41,7 @@ export const reminders = defineFeature({
   onDemand: { paths: ['/api/v1/reminders'], isNeeded: (node) => hasStoredState(node, 'reminders') },
 })
 
-/** Times at which the people of a mesh practise a glyph together (docs/features/practice.md). */
+/** Times at which the people of a mesh practise a glyph together (docs/extras/practice.md). */
 export const gatherings = defineFeature({
   name: 'gatherings',
   roles: ['full', 'light'],

@@ -1,7 +1,7 @@
 import { defineFeature } from '../../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 
-/** Offers the routes of the API as JSON-RPC, GraphQL and MCP (docs/features/programs.md). */
+/** Offers the routes of the API as JSON-RPC, GraphQL and MCP (docs/extras/programs.md). */
 export const rpc = defineFeature({
   name: 'rpc',
   helpTopic: 'Programs',

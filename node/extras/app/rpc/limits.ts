@@ -1,4 +1,4 @@
-/** The limits of one connection. docs/features/programs.md states them. */
+/** The limits of one connection. docs/extras/programs.md states them. */
 /** The largest value of a key fits, also in base64. */
 export const MAX_MESSAGE_BYTES = 3 * 1024 * 1024
 export const MAX_UNSENT_BYTES = 4 * 1024 * 1024

@@ -20,7 +20,7 @@ interface Waiting {
   bytes: number
 }
 
-/** The JSON-RPC protocol of one connection (docs/features/programs.md, "JSON-RPC"). */
+/** The JSON-RPC protocol of one connection (docs/extras/programs.md, "JSON-RPC"). */
 export class RpcSession implements Receiver {
   readonly #backend: Backend
   readonly #link: Link

@@ -1,7 +1,7 @@
 import { defineFeature } from '../../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 
-/** Named programs with a mailbox and durable state, and groups of them (docs/features/agents.md). */
+/** Named programs with a mailbox and durable state, and groups of them (docs/extras/agents.md). */
 export const agents = defineFeature({
   name: 'agents',
   rooms: ['programs'],

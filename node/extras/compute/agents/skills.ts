@@ -43,7 +43,7 @@ export function skillsOf(routes: readonly Route[]): Map<string, Route> {
 }
 
 const refusal = (message: string): CodedError =>
-  new CodedError('E_AGENT_SKILL', message, { hint: 'docs/features/agents.md, "Skills", says which routes are skills' })
+  new CodedError('E_AGENT_SKILL', message, { hint: 'docs/extras/agents.md, "Skills", says which routes are skills' })
 
 /** The node calls the routes as `caller`, so the dispatcher enforces the grants and the policy, and keeps the journal. */
 export function createSkills(

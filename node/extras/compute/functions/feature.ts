@@ -1,7 +1,7 @@
 import { defineFeature } from '../../../base/host/feature.ts'
 import { ERRORS } from './errors.ts'
 
-/** Scripts that answer HTTP requests on the gateway of every full node (docs/features/functions.md). */
+/** Scripts that answer HTTP requests on the gateway of every full node (docs/extras/functions.md). */
 export const functions = defineFeature({
   name: 'functions',
   rooms: ['programs'],

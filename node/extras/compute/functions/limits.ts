@@ -1,4 +1,4 @@
-// docs/features/functions.md, "Limits", explains these.
+// docs/extras/functions.md, "Limits", explains these.
 const MIB = 2 ** 20
 
 export const CPU_MS = 1000

@@ -34,7 +34,7 @@ async function readPlan(io: Io, file: string): Promise<Record<string, unknown>> 
     throw new CodedError('E_INVALID_INPUT', `${file}: ${messageOf(error)}`)
   }
   if (settings !== null && typeof settings === 'object' && !Array.isArray(settings)) return { ...settings }
-  throw new CodedError('E_INVALID_INPUT', `${file} is not a plan`, { hint: 'docs/features/learning.md has an example' })
+  throw new CodedError('E_INVALID_INPUT', `${file} is not a plan`, { hint: 'docs/extras/learning.md has an example' })
 }
 
 async function readJob(io: Io, file: string): Promise<string> {

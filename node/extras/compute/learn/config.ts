@@ -5,6 +5,6 @@ export const section = z
     encrypted_predictions: z.boolean().default(false).describe('Classify encrypted rows. This is experimental.'),
   })
   .prefault({})
-  .describe('Learning (docs/features/learning.md).')
+  .describe('Learning (docs/extras/learning.md).')
 
 export type LearnConfig = z.output<typeof section>

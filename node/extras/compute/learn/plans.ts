@@ -22,7 +22,7 @@ function settingsOf(given: Record<string, unknown>): Settings {
     if (path.length === 0) return message
     return `${path.join('.')}: ${given[String(path[0])] === undefined ? 'is missing' : message}`
   })
-  throw invalid(`the plan is not valid: ${faults.join('; ')}`, 'docs/features/learning.md lists the fields')
+  throw invalid(`the plan is not valid: ${faults.join('; ')}`, 'docs/extras/learning.md lists the fields')
 }
 
 /** The plans that this node has proposed or was offered. */

@@ -12,6 +12,6 @@ export const section = z
     mlx_url: url.exactOptional().describe('An MLX server, or another with the OpenAI API.'),
   })
   .prefault({})
-  .describe('Inference (docs/features/models.md).')
+  .describe('Inference (docs/extras/models.md).')
 
 export type ModelsConfig = z.output<typeof section>

@@ -1,7 +1,7 @@
 import { defineFeature } from '../../../base/host/feature.ts'
 import { hasStoredState } from '../../../base/host/stored-state.ts'
 
-/** Finds names, files, glyphs and journal events by their words and their meaning (docs/features/search.md). */
+/** Finds names, files, glyphs and journal events by their words and their meaning (docs/extras/search.md). */
 export const search = defineFeature({
   name: 'search',
   needs: ['models', 'folders'],

@@ -1,6 +1,6 @@
 import { defineFeature } from '../../../base/host/feature.ts'
 
-/** A second libp2p identity that announces and serves the public pins to any IPFS node (docs/features/public-peer.md). */
+/** A second libp2p identity that announces and serves the public pins to any IPFS node (docs/extras/public-peer.md). */
 export const publicPeer = defineFeature({
   name: 'public-peer',
   needs: ['gateway', 'names'],

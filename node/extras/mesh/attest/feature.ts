@@ -1,7 +1,7 @@
 import { denied, refused } from '../../../base/host/error-kinds.ts'
 import { defineFeature } from '../../../base/host/feature.ts'
 
-/** Enrols the TPMs of members, and checks what their machines have booted (docs/features/sealing.md). */
+/** Enrols the TPMs of members, and checks what their machines have booted (docs/extras/sealing.md). */
 export const attest = defineFeature({
   name: 'attest',
   helpTopic: 'Members',

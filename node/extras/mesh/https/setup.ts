@@ -24,9 +24,9 @@ const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory'
 const ASK_MS = 10_000
 const FORWARDED_PORTS = [8443, 8444, 8445]
 const WAYS_OUT =
-  'If nothing can reach your home, as behind a provider’s shared address, let a small rented server join the cell and set HTTPS up there (docs/features/https.md has the steps), or ask your provider for a public IPv4 address'
+  'If nothing can reach your home, as behind a provider’s shared address, let a small rented server join the cell and set HTTPS up there (docs/extras/https.md has the steps), or ask your provider for a public IPv4 address'
 const BY_DNS =
-  'an authority connects only to port 443, so forward that port by hand, or set https.acme.challenge to dns-01, which also works with a high port (docs/features/https.md)'
+  'an authority connects only to port 443, so forward that port by hand, or set https.acme.challenge to dns-01, which also works with a high port (docs/extras/https.md)'
 
 type Request = ParamsOf<typeof setUpHttps>
 interface Ports {

@@ -1,7 +1,7 @@
 import { denied, refused } from '../../../base/host/error-kinds.ts'
 import { defineFeature } from '../../../base/host/feature.ts'
 
-/** Injects a fault into this node for a short time, to rehearse a failure (docs/operate/upkeep.md). */
+/** Injects a fault into this node for a short time, to rehearse a failure (docs/extras/upkeep.md). */
 export const chaos = defineFeature({
   name: 'chaos',
   needs: ['maintenance', 'watch'],

@@ -3,7 +3,7 @@ import { defineFeature } from '../../../base/host/feature.ts'
 import { MEMBERS } from '../../../base/host/query-topic.ts'
 import type { Stability } from './types.ts'
 
-/** Says whether the mesh is stable, and whether a node can be stopped safely (docs/operate/upkeep.md). */
+/** Says whether the mesh is stable, and whether a node can be stopped safely (docs/extras/upkeep.md). */
 export const stable = defineFeature<Stability>({
   name: 'maintenance',
   needs: ['watch'],

@@ -6,7 +6,7 @@ export interface Flaps {
   lost(peerId: string): void
 }
 
-/** Keeps new copies and leadership away from members that keep losing contact (docs/operate/upkeep.md). */
+/** Keeps new copies and leadership away from members that keep losing contact (docs/extras/upkeep.md). */
 export const quarantine = defineFeature<Flaps>({
   name: 'quarantine',
   roles: ['full'],

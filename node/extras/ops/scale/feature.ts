@@ -1,7 +1,7 @@
 import { defineFeature } from '../../../base/host/feature.ts'
 import { NOBODY } from '../../../base/host/member-limit.ts'
 
-/** Recommends how many light nodes should serve a cell's requests (docs/operate/upkeep.md). */
+/** Recommends how many light nodes should serve a cell's requests (docs/extras/upkeep.md). */
 export const scale = defineFeature({
   name: 'scale',
   roles: ['full', 'light'],

@@ -3,7 +3,7 @@ import { defineFeature } from '../../../base/host/feature.ts'
 import { MEMBERS } from '../../../base/host/query-topic.ts'
 import { hasUpdates } from './places.ts'
 
-/** Installs signed releases on one node at a time, and goes back if a node does not return (docs/features/updates.md). */
+/** Installs signed releases on one node at a time, and goes back if a node does not return (docs/extras/updates.md). */
 export const update = defineFeature({
   name: 'update',
   needs: ['maintenance'],

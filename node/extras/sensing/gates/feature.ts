@@ -1,7 +1,7 @@
 import { defineFeature } from '../../../base/host/feature.ts'
 import type { PolicyGates } from '../../state/tokens/index.ts'
 
-/** Lets programs run only while the chain signs a phase lock (docs/features/gates.md). */
+/** Lets programs run only while the chain signs a phase lock (docs/extras/gates.md). */
 export const gates = defineFeature<PolicyGates>({
   name: 'gates',
   roles: ['full', 'light'],

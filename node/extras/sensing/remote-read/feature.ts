@@ -1,6 +1,6 @@
 import { defineFeature } from '../../../base/host/feature.ts'
 
-/** Serves kept readings over Prometheus's remote read (docs/features/dashboards.md). */
+/** Serves kept readings over Prometheus's remote read (docs/extras/dashboards.md). */
 export const remoteRead = defineFeature({
   name: 'remote-read',
   needs: ['readings'],

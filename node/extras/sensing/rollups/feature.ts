@@ -1,7 +1,7 @@
 import { defineFeature } from '../../../base/host/feature.ts'
 import type { SlotRollups } from '../../../sensing/signals/index.ts'
 
-/** Summarises past coherence and signals by the minute and by the hour (docs/operate/upkeep.md). */
+/** Summarises past coherence and signals by the minute and by the hour (docs/extras/upkeep.md). */
 export const rollups = defineFeature<SlotRollups>({
   name: 'rollups',
   helpTopic: 'Upkeep',

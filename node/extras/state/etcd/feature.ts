@@ -10,7 +10,7 @@ export interface CellTls {
 const PATHS = ['/v3/', '/version$', '/health$']
 
 /**
- * Serves the keys of the cell in etcd's gRPC protocol and its JSON gateway (docs/features/etcd.md). The first HTTP/2 connection
+ * Serves the keys of the cell in etcd's gRPC protocol and its JSON gateway (docs/extras/etcd.md). The first HTTP/2 connection
  * or TLS handshake loads it too.
  */
 export const etcd = defineFeature<CellTls>({

@@ -79,7 +79,7 @@ export function etcdError(code: string): GrpcError {
 export function notServed(path: string): GrpcError {
   const advice = /maintenance\/snapshot$/i.test(path)
     ? 'save the cell with `kairos backup -o FILE`, and restore it with `kairos restore FILE`'
-    : 'see docs/features/etcd.md'
+    : 'see docs/extras/etcd.md'
   return new GrpcError('Unimplemented', `kairos: ${path} is not served; ${advice}`)
 }
 

@@ -22,7 +22,7 @@ const IN_PLACE = words('allOf anyOf oneOf not if then else dependentSchemas')
 
 export function invalidSchema(problem: string): CodedError {
   return new CodedError('E_SCHEMA_INVALID', `the schema cannot be used: ${problem}`, {
-    hint: 'docs/features/schemas.md lists the keywords and limits',
+    hint: 'docs/extras/schemas.md lists the keywords and limits',
   })
 }
 

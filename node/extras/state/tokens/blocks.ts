@@ -3,7 +3,7 @@ import { ACTION_PATTERN, intersect, MAX_RIGHTS, type Right } from '../../../base
 
 /*
  * The node runs no Datalog, because a time limit cannot interrupt a rule. It reads the blocks of a token in the closed
- * grammar of this file (docs/features/access.md, "Format") and refuses anything else. Prefixes are written as bytes, because the
+ * grammar of this file (docs/extras/access.md, "Format") and refuses anything else. Prefixes are written as bytes, because the
  * library does not escape quotes when it prints a string.
  */
 

@@ -1,4 +1,4 @@
-// Which right it takes to read what a feature has pinned (docs/features/access.md, "The data of features").
+// Which right it takes to read what a feature has pinned (docs/extras/access.md, "The data of features").
 import { storedClaims, type AgreedPin, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { holds, type Limit } from '../../../base/host/member-limit.ts'
 import type { Caller } from '../../../base/http/caller.ts'

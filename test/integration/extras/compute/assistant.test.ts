@@ -39,7 +39,7 @@ const eventOf = (value) =>
 const said = (id, body, from = PERSON) => eventOf({ messages: [{ from, id, type: 'text', text: { body } }] })
 const signed = (body, key = 'app secret') => `sha256=${createHmac('sha256', key).update(body).digest('hex')}`
 
-describe('the example assistant, set up as docs/features/functions.md says', () => {
+describe('the example assistant, set up as docs/extras/functions.md says', () => {
   let stage: Stage
   let outside: Receiver
   let url: URL
@@ -59,7 +59,7 @@ describe('the example assistant, set up as docs/features/functions.md says', () 
     await stage.run('a', { KAIROS_MODELS_OLLAMA_URL: outside.url })
     await mkdir(stage.path('project'))
     for (const [name, secret] of Object.entries(SECRETS)) await writeFile(stage.path('project', name), `${secret}\n`)
-    const page = await readFile(join(ROOT, 'docs/features/functions.md'), 'utf8')
+    const page = await readFile(join(ROOT, 'docs/extras/functions.md'), 'utf8')
     const typed = /## An assistant on WhatsApp[^]*?```sh\n([^]*?)```/.exec(page)[1]
     const script = typed.replace('https://graph.facebook.com', outside.url)
     expect(script).not.to.include('https:')

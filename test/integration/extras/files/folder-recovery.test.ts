@@ -102,7 +102,7 @@ describe('the recovery of folders in a mesh of two operators', function () {
 
   it('ends in a syncing folder with a copy, by the commands of the manual', async () => {
     const [section] = /## After losing every machine.*?\n## /s.exec(
-      readFileSync(join(ROOT, 'docs/features/folders.md'), 'utf8'),
+      readFileSync(join(ROOT, 'docs/extras/folders.md'), 'utf8'),
     )!
     const values = { '~/Photos': path('new-disk', 'Photos') }
     for (const [, line, place] of section.matchAll(/^kairos (.+?) +# (at beta|on the new machine)/gm)) {

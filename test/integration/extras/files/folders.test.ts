@@ -230,7 +230,7 @@ describe('a private folder', function () {
 
   it('comes back with the manual’s commands for kairos get and the stock age', async function () {
     if (spawnSync('age', ['--version']).error !== undefined) this.skip()
-    const page = await readFile(join(ROOT, 'docs/features/folders.md'), 'utf8')
+    const page = await readFile(join(ROOT, 'docs/extras/folders.md'), 'utf8')
     const [, commands] = /## Recovery with stock tools.*?```sh\n(.*?)```/s.exec(page)!
     const setting = `export KAIROS_PATH=${path('rescue')} VERSION=${version} PATH=$PWD/node_modules/.bin:$PATH`
     const { code, stderr } = await runAsTyped(mesh.stage, `${setting}\ncp ${path('photos.key')} .\n${commands}`)

@@ -1,4 +1,4 @@
-// How rows and weights lie in the slots of a BFV ciphertext (docs/features/learning.md, "Encrypted predictions").
+// How rows and weights lie in the slots of a BFV ciphertext (docs/extras/learning.md, "Encrypted predictions").
 import { hash } from 'node:crypto'
 
 export const SLOTS = 8192

@@ -1,4 +1,4 @@
-// The format of `kairos kv export` (docs/features/keys.md, "Export and import").
+// The format of `kairos kv export` (docs/extras/keys.md, "Export and import").
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'

@@ -44,9 +44,7 @@ describe('the built pages', () => {
 
   it('are described by the manual with those versions', () => {
     const { safari, chrome, firefox } = BROWSERS
-    expect(read('docs/features/page.md')).to.include(
-      `Safari and iOS ${safari}, Chrome ${chrome} and Firefox ${firefox}`,
-    )
+    expect(read('docs/extras/page.md')).to.include(`Safari and iOS ${safari}, Chrome ${chrome} and Firefox ${firefox}`)
   })
 
   it('give an older browser helpers that answer as the real ones do', () => {
