@@ -9,7 +9,7 @@ import type { NodeContext } from '../../../../base/host/node-context.ts'
 import { callNode } from '../../../../mesh/calls/index.ts'
 import { fullNodesOf, hasLeftMesh, knownCells } from '../../../../mesh/membership/index.ts'
 import { hosting } from '../../hosting/index.ts'
-import type { Identity } from '../format/age-keys.ts'
+import type { Identity } from '../../../../base/age/age-keys.ts'
 import {
   bindingOf,
   newestFirst,

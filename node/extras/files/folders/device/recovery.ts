@@ -3,7 +3,7 @@ import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { counted } from '../../../../base/cli/text.ts'
 import { parseDuration } from '../../../../base/config/units.ts'
 import type { PreviewedFile } from '../../../../base/http/preview.ts'
-import type { Identity } from '../format/age-keys.ts'
+import type { Identity } from '../../../../base/age/age-keys.ts'
 import {
   continuesAccess,
   countListsBefore,

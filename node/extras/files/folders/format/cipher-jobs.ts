@@ -1,6 +1,6 @@
 /** The cryptography of folders, as jobs that run in either thread. A job takes its input in parts, which it must not keep. */
 import { createHash } from 'node:crypto'
-import { decrypt, encryptWithKey, type Allocate, type Keys } from './age.ts'
+import { decrypt, encryptWithKey, type Allocate, type Keys } from '../../../../base/age/age.ts'
 import { cut } from './cuts.ts'
 import { putFile } from './unixfs.ts'
 

@@ -1,7 +1,7 @@
 /** Jobs that read or write an open file themselves. They use its descriptor only during a step. */
 import { createCipheriv, createHash } from 'node:crypto'
 import { readSync } from 'node:fs'
-import { decryptChunks, free, type Keys } from './age.ts'
+import { decryptChunks, free, type Keys } from '../../../../base/age/age.ts'
 import { JOBS, piecesOf, type ChunkOptions, type CutPiece, type Step } from './cipher-jobs.ts'
 import { FileFiller } from './file-filler.ts'
 

@@ -4,8 +4,8 @@
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { peerIdOf } from '../../../../../protocols/shared/peer-of-key.ts'
-import type { Identity } from './age-keys.ts'
-import { derive } from './age.ts'
+import type { Identity } from '../../../../base/age/age-keys.ts'
+import { derive } from '../../../../base/age/age.ts'
 
 const MARK = /^age-encryption\.org\/v1\n-> recovery-key (\d{1,15}) ([0-9a-f]{32})\n/
 

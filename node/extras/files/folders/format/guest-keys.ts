@@ -2,8 +2,8 @@
  * A guest does not get the keyring, because that opens the folder's past. It gets each identity from the access list
  * that brought it, and the folder's settings from a stanza in the header of `keys.age`.
  */
-import type { Identity } from './age-keys.ts'
-import { decrypt, derive, encrypt } from './age.ts'
+import type { Identity } from '../../../../base/age/age-keys.ts'
+import { decrypt, derive, encrypt } from '../../../../base/age/age.ts'
 import { invalid } from './unixfs.ts'
 
 /** The version of the form that keeps the past from guests. A folder takes it with its first guest. */

@@ -3,8 +3,8 @@ import { timingSafeEqual } from 'node:crypto'
 import { publicKeyFromRaw } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { identityOfNode, recipientOf, signingKeyOf } from './access.ts'
-import { sharedSecret, type Identity } from './age-keys.ts'
-import { derive } from './age.ts'
+import { sharedSecret, type Identity } from '../../../../base/age/age-keys.ts'
+import { derive } from '../../../../base/age/age.ts'
 import { peerIdOfKey } from './further-keys.ts'
 
 /** A first key is known to hosts by its signing key, and a further key by its peer id. The node cannot tell which it has. */

@@ -1,7 +1,7 @@
 /** Stores, reads and hashes content with the help of the cipher thread. */
 import { CID } from 'multiformats/cid'
 import type { Keyring } from './access.ts'
-import { payloadOf, type Keys } from './age.ts'
+import { payloadOf, type Keys } from '../../../../base/age/age.ts'
 import type { Sealed } from './cipher-jobs.ts'
 import { begin, beginHere, runOnce, WORTH_BYTES, type Job } from './cipher-thread.ts'
 import { getLeaves, leavesOf, type Get, type Put } from './unixfs.ts'

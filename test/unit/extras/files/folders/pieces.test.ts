@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import crypto, { createCipheriv } from 'node:crypto'
 import { syncBuiltinESMExports } from 'node:module'
-import { encrypt } from '../../../../../node/extras/files/folders/format/age.ts'
+import { encrypt } from '../../../../../node/base/age/age.ts'
 import { cut, hashOfPiece } from '../../../../../node/extras/files/folders/format/cuts.ts'
 import { identityOf, readPieces, writePieces } from '../../../../../node/extras/files/folders/format/index.ts'
 import { decodeListing, encodeListing } from '../../../../../node/extras/files/folders/format/listing.ts'

@@ -3,7 +3,7 @@ import { chacha20poly1305 } from '@noble/ciphers/chacha.js'
 import { base32 } from 'multiformats/bases/base32'
 import { base64url } from 'multiformats/bases/base64'
 import { equals } from 'multiformats/bytes'
-import { openChunks } from '../../../../files/folders/format/age-stream.ts'
+import { openChunks } from '../../../../../base/age/age-stream.ts'
 import type { Manifest } from '../../../../files/folders/format/link.ts'
 import { ViewerError, type Word } from './words.ts'
 

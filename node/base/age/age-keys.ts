@@ -1,7 +1,7 @@
 /** The X25519 keys of age, and their text form in Bech32. */
 import { createPrivateKey, createPublicKey, diffieHellman, randomBytes, type KeyObject } from 'node:crypto'
 import { bech32 } from '@scure/base'
-import { CodedError } from '../../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 
 export interface Identity {
   secret: Uint8Array

@@ -1,5 +1,5 @@
 /** The payload of an age file, which is a series of sealed chunks. The viewer of links runs this too, so it needs no Node. */
-import { CodedError } from '../../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 
 export const CHUNK_BYTES = 65_536
 export const TAG_BYTES = 16

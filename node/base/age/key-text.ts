@@ -1,5 +1,5 @@
 /** Finds recovery keys in whatever a shell, an editor or a password manager has made of them. */
-import { CodedError } from '../../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { identityIn, type Identity } from './age-keys.ts'
 
 /** A host answers only 30 searches in a minute. */

@@ -1,6 +1,6 @@
 /** Version 1 of the age file format, for X25519 recipients. A folder's files are cut into pieces that fit in memory. */
 import * as crypto from 'node:crypto'
-import { CodedError } from '../../../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sharedSecret, type Identity } from './age-keys.ts'
 import { CHUNK_BYTES, chunkNonce, damaged, openChunks, TAG_BYTES } from './age-stream.ts'
 

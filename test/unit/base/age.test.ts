@@ -6,13 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inflateSync } from 'node:zlib'
 import * as vectors from 'cctv-age'
-import {
-  formatIdentity,
-  identityOf,
-  parseIdentities,
-} from '../../../../../node/extras/files/folders/format/age-keys.ts'
-import { decrypt, encrypt } from '../../../../../node/extras/files/folders/format/age.ts'
-import { inFull } from '../../../../helpers/in-full.ts'
+import { formatIdentity, identityOf, parseIdentities } from '../../../node/base/age/age-keys.ts'
+import { decrypt, encrypt } from '../../../node/base/age/age.ts'
+import { inFull } from '../../helpers/in-full.ts'
 
 const SIZES = [0, 1, 65_535, 65_536, 65_537, 131_072, 200_000]
 
