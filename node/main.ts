@@ -2,7 +2,6 @@ import { CodedError } from '../protocols/shared/errors.ts'
 import { EXIT } from './base/host/error-kinds.ts'
 import { runProgram } from './app/start/command-line.ts'
 import { ownProcess } from './base/host/own-process.ts'
-import { withUpdates } from './extras/ops/update/entry.ts'
 
 ownProcess()
 
@@ -18,7 +17,7 @@ const interrupt = () => interrupted.abort(new CodedError('E_INTERRUPTED', 'inter
 process.once('SIGINT', interrupt)
 // The bundle's parts cannot await at their top level. A command that is left with nothing to wait for has still failed.
 process.once('beforeExit', () => (process.exitCode = EXIT.error))
-void runProgram(interrupted.signal, withUpdates).then((code) => {
+void runProgram(interrupted.signal).then((code) => {
   process.off('SIGINT', interrupt)
   // An empty write completes after all earlier ones, so no output is lost.
   process.stdout.write('', () => process.exit(code))

@@ -19,7 +19,7 @@ const SHARED = {
   sensing: ['phase', 'inputs', 'clocks', 'coherence', 'signals', 'readings'],
   records: ['journal'],
   compute: ['sandbox', 'models', 'learn', 'agents'],
-  ops: ['status', 'admin', 'channels', 'prediction', 'watch', 'maintenance', 'backup', 'replace'],
+  ops: ['status', 'admin', 'channels', 'prediction', 'watch', 'maintenance', 'backup'],
   app: ['rpc', 'practice', 'library'],
 }
 const GROUPS = Object.keys(SHARED)
@@ -29,8 +29,8 @@ const PROGRAM = '^node/([^/]+$|app/start/)'
 const ASSEMBLIES = '^node/(app/(start|library)|extras/app/page/browser)/'
 /** A group has a folder in the core, or one in extras/, or both. The order of SHARED spans the two. */
 const NODE = '^node/(?:extras/|(?!extras/))'
-/** The library is the package's interface to the whole program. */
-const MAY_USE_EXTRAS = '^node/(extras/|(features|index|main)\\.ts$|app/library/|records/memory/|ops/(backup|recover)/)'
+/** The table of features and the library's entry points put the core and the extras together. */
+const MAY_USE_EXTRAS = '^node/(extras/|(features|index)\\.ts$|app/library/)'
 
 module.exports = {
   forbidden: [

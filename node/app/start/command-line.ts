@@ -11,14 +11,11 @@ import { useOverview } from './overview.ts'
 import { advise, createIo, type Io, type Streams } from '../../base/cli/io.ts'
 import { createProgram, globalFlags } from '../../base/cli/program.ts'
 import { inTypedWords, isCalled, verbIn } from '../../base/cli/typed-words.ts'
-import { declaredTable } from '../../base/host/catalog.ts'
+import { allFeatures, declaredTable } from '../../base/host/catalog.ts'
 import { queryInstead } from '../../base/cli/peer-flag.ts'
 
-/** Calls `runHere`, or runs a later release that the node has installed. @returns the exit code */
-type Launch = (call: { path: string | undefined; isRun: boolean }, runHere: () => Promise<number>) => Promise<number>
-
 /** Runs the command line of this process. @returns the exit code */
-export async function runProgram(interrupt: AbortSignal, launch: Launch): Promise<number> {
+export async function runProgram(interrupt: AbortSignal): Promise<number> {
   const args = process.argv.slice(2)
   const program = createProgram()
   const runHere = (): Promise<number> => runCommand(args, process, interrupt)
@@ -35,6 +32,9 @@ export async function runProgram(interrupt: AbortSignal, launch: Launch): Promis
   try {
     // A later release lies on the node's drive too, so the wait comes before the launch.
     if (isRun && args.includes('--wait')) await waitForDrives(io())
+    const launcher = allFeatures().find((feature) => feature.launcher)?.launcher
+    if (launcher === undefined) return await runHere()
+    const { launch } = await launcher()
     return await launch({ path: globalFlags(program).path, isRun }, runHere)
   } catch (error) {
     return report(io(), error)

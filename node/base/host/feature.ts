@@ -18,9 +18,16 @@ import type { LimitRules } from './member-limit.ts'
 import type { EarlyContext, NodeContext } from './node-context.ts'
 import type { OnDemand } from './on-demand.ts'
 import type { QueryAnswer, QueryDeclaration } from './query-topic.ts'
+import type { Rescue } from './rescue.ts'
 import type { PeriodicTask } from './scheduler.ts'
 
 type Load<T> = () => Promise<T>
+
+/** Calls `runHere`, or runs a later release that the node has installed. @returns the exit code */
+export type Launch = (
+  call: { path: string | undefined; isRun: boolean },
+  runHere: () => Promise<number>,
+) => Promise<number>
 
 /** The entries of such a map are useless without the cell's secret, so a restore that loses the secret deletes them. */
 export type SealedMap = Pick<FeatureMap<unknown>, 'keys' | 'delete'>
@@ -113,6 +120,10 @@ export interface Feature<Provided = unknown> {
   authenticator?(load: () => Promise<Provided>): Admit
   /** What the feature hands in, and what it loses, when a node leaves, is removed or is replaced. */
   departure?: Departure
+  /** What backups and recoveries must know of an extra's data. */
+  rescue?: Load<{ rescue: Partial<Rescue> }>
+  /** Decides which program runs a command line. Every command loads it, and only one feature may have it. */
+  launcher?: Load<{ launch: Launch }>
   /** Lists what the feature lets other cells read, for `kairos share ls`. It is called on a full node, and should start nothing. */
   shared?(node: NodeContext): Promise<Iterable<Shared>>
   /** Lists what one other cell may read, for that cell's `kairos share ls`. It is called on a full node. */
@@ -194,7 +205,7 @@ export function defineFeature<Provided = never>(feature: Feature<Provided>): Fea
 }
 
 /**
- * Names the service of an optional feature for `node.load`, so that the core can use it without importing it. On a node
+ * Names the service of an extra for `node.load`, so that the core can use it without importing it. On a node
  * without that feature, `load` throws E_NOT_IN_ROLE.
  */
 export function optionalService<Provided>(name: string): Feature<Provided> {

@@ -25,6 +25,8 @@ export interface Outside {
 }
 
 export interface PinHosting {
+  /** Asks a host for this cell's allowance. @throws {CodedError} E_HOST_UNKNOWN, E_HOST_DENIED, E_PEER_UNREACHABLE */
+  allowance(host: string, signal: AbortSignal): Promise<{ spaceBytes: number; usedBytes: number }>
   /** Starts and ends the copies of a pin of this cell. @throws {CodedError} E_HOST_UNKNOWN, E_HOST_DENIED, E_HOST_FULL */
   place(cid: string, hosts: { add: readonly string[]; end: readonly string[] }, signal: AbortSignal): Promise<void>
   /** Records copies of a pin that these hosts may read anyway. The leader makes them, and asks again after a refusal. */

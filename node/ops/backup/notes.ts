@@ -6,6 +6,7 @@ import { printable } from '../../base/cli/text.ts'
 import type { Workplace } from '../../base/cli/workplace.ts'
 import { loadConfig } from '../../base/config/node-config.ts'
 import { checkConfig } from '../../sensing/coherence/index.ts'
+import type { Rescue } from '../../base/host/rescue.ts'
 import { hasStores } from './archive.ts'
 import type { Identity } from './identity.ts'
 import { notesOnSealed } from './state.ts'
@@ -18,7 +19,11 @@ const NAMED_SITES = 16
 
 const has = (tree: Tree, map: string): boolean => !entries(tree, { prefix: featureMapKeys(map) }).next().done
 
-export function* notesOn({ header, tree, files }: Verified, identity: Identity): Generator<string> {
+export function* notesOn(
+  { header, tree, files }: Verified,
+  identity: Identity,
+  rescue: Partial<Rescue>,
+): Generator<string> {
   if (identity.isTrial) return yield* notesOnTrial(tree, header.content)
   if (identity.kind === 'new')
     yield (
@@ -40,7 +45,7 @@ export function* notesOn({ header, tree, files }: Verified, identity: Identity):
     'has access. When the node runs, check `kairos share ls`, end what you had withdrawn, and run ' +
     '`kairos share confirm`.'
   )
-  yield* notesOnSealed(tree, identity)
+  yield* notesOnSealed(tree, identity, rescue)
   if ((identity.kind === 'new' || !hasStores({ header, files })) && !identity.isOwnDirectory)
     yield (
       'What the node kept for itself is not restored: its signals, registers, reminders, ' +

@@ -17,7 +17,7 @@ import type { Paths } from '../../base/config/paths.ts'
 import { writeConfig } from '../../base/config/node-config.ts'
 import type { Workplace } from '../../base/cli/workplace.ts'
 import { ensureDataDirectory, ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
-import { fetchers } from '../../extras/files/ipfs/index.ts'
+import { loadRescue } from '../../base/host/rescue.ts'
 import { hasStores } from './archive.ts'
 import { commitRestore, stagedOf } from './commit.ts'
 import { withoutPlaces } from './config-file.ts'
@@ -97,7 +97,7 @@ async function prepare(init: RestoreInit): Promise<{ targets: string[]; generati
   const blocks = backup.header.content ? paths.blocks : undefined
   // The list of foreign blocks is local data.
   const hasList = databases.has('db') && hasStores(backup)
-  const knowsForeign = hasList || !replaced.has('db') || fetchers.use(backup.tree).keys === 0
+  const knowsForeign = hasList || !replaced.has('db') || !(await loadRescue()).mayHaveForeignBlocks?.(backup.tree)
   await unpack(init.chunks(), { databases, blocks, knowsForeign, digest: backup.digest })
   if (databases.has('journal')) await nameJournalOwner(databases.get('journal')!, backup.header)
   let tree = await restoredState(backup, identity, hasBlocks)

@@ -19,6 +19,7 @@ import { sealOf } from '../../base/sealing/node-key.ts'
 import { writeFileDurable } from '../../base/storage/files.ts'
 import { temporaryParent } from '../../base/storage/temporary.ts'
 import { openStoredState, ScratchTree, type Lookout } from '../../mesh/cell/index.ts'
+import { loadRescue } from '../../base/host/rescue.ts'
 import { finishRestore } from './commit.ts'
 import { identityFor, identityOfTrial, lostKeyOf } from './identity.ts'
 import { Whereabouts } from './living.ts'
@@ -116,7 +117,7 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, request: Requ
       ...kept.map((path): [string, string] => ['kept', path]),
     ]),
   )
-  for (const note of notesOn(backup, identity)) advise(io, note)
+  for (const note of notesOn(backup, identity, await loadRescue())) advise(io, note)
   for (const fault of await faultsOfConfig({ paths, env })) io.stderr.write(`warning: ${fault}\n`)
   advise(io, flags.try ? 'next: kairos run in this terminal' : 'next: kairos up, or kairos run in this terminal')
   reportIncomplete(io, backup)

@@ -1,6 +1,5 @@
 import { takeOver, memoryPins, pins, unpin, type Draft, type Tree } from '../../../consensus/cell-state/index.ts'
-import { channelMap } from '../../extras/ops/channels/index.ts'
-import { printable } from '../../base/cli/text.ts'
+import type { Rescue } from '../../base/host/rescue.ts'
 import type { Identity } from './identity.ts'
 import { holdsSecrets, secrets } from '../../mesh/cell/index.ts'
 import type { Verified } from './verify.ts'
@@ -27,19 +26,14 @@ export async function restoredState(backup: Verified, identity: Identity, hasBlo
 }
 
 /** Tells the operator what the restore has left out because the node cannot decrypt it. */
-export function* notesOnSealed(tree: Tree, identity: Identity): Generator<string> {
+export function* notesOnSealed(tree: Tree, identity: Identity, rescue: Partial<Rescue>): Generator<string> {
   if (!losesSealed(tree, identity)) return
   if (identity.kind !== 'new')
     yield (
       'This node did not have the keys of its cell when the backup was made, so the IPNS addresses, agents and channels ' +
       'are not restored. To keep them, restore the backup on a node that was a member then, or with its key.'
     )
-  const names = [...channelMap.keys(tree)]
-  if (names.length > 0)
-    yield (
-      `These channels get no alerts or messages until you add them again with \`kairos channel add\`: ` +
-      `${printable(names.join(', '))}.`
-    )
+  yield* rescue.noteLostSecrets?.(tree) ?? []
 }
 
 /** The secret of the cell is sealed for each member. A new node, or one that joined after the backup, cannot open it. */

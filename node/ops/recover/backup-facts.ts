@@ -7,6 +7,7 @@ import { resolvePaths } from '../../base/config/paths.ts'
 import { temporaryParent } from '../../base/storage/temporary.ts'
 import { ScratchTree } from '../../mesh/cell/index.ts'
 import { chunksOfFile, verifyBackup, Whereabouts } from '../backup/index.ts'
+import { loadRescue } from '../../base/host/rescue.ts'
 import type { StoppedFacts } from './plan.ts'
 import { storedCell } from './stored-cell.ts'
 
@@ -29,7 +30,7 @@ async function read({ flags, env, signal }: Io, file: string) {
     const chunks = chunksOfFile(file, signal)
     const backup = await verifyBackup(chunks, (subtrees) => scratch.store(subtrees), whereabouts.onFrame)
     const { header, genesis, tree, files } = backup
-    const cell = storedCell(tree, { genesis, self: header }, () => false)
+    const cell = storedCell(await loadRescue(), tree, { genesis, self: header }, () => false)
     const lookout = await whereabouts.createLookout(backup, signal)
     return { cell, lookout, created: header.created, hasKey: files.key !== undefined || existsSync(key) }
   } finally {

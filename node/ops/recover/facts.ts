@@ -14,6 +14,7 @@ import {
 import { TOLERATED_AHEAD_MS } from '../../mesh/time/index.ts'
 import { givenFound, isStranded, listRefusals, rankOf } from '../../mesh/membership/index.ts'
 import { scopeOf } from '../../mesh/network/index.ts'
+import { loadRescue } from '../../base/host/rescue.ts'
 import { mayHaveJoinedSince } from './diagnose-trust.ts'
 import { formerKeyFile } from './exports/files.ts'
 import { lineAddress, MAX_LINE_ADDRESSES } from './line.ts'
@@ -150,7 +151,7 @@ async function cellFacts(node: NodeContext): Promise<CellFacts | null> {
       ) ?? {}
   const disowning = refusals.ofThisNode().find((one) => one.code === 'E_CERT_REVOKED')
   return {
-    ...storedCell(cellState.tree, membership, (peerId) => !isAway(node, peerId)),
+    ...storedCell(await loadRescue(), cellState.tree, membership, (peerId) => !isAway(node, peerId)),
     leader: leader === null ? null : named(node, leader),
     problem,
     fellows: await Promise.all(fellows),

@@ -15,6 +15,7 @@ import { requireMembership } from '../../mesh/membership/index.ts'
 import { stopNode } from '../admin/index.ts'
 import { placesOf } from '../backup/index.ts'
 import type { Start, Started } from '../../base/cli/program.ts'
+import { loadRescue } from '../../base/host/rescue.ts'
 import { lookFromBackup } from './backup-facts.ts'
 import { isKnownFault } from './diagnose.ts'
 import type { Facts, Fault, StoppedFacts } from './plan.ts'
@@ -104,7 +105,11 @@ export class LocalNode {
       // The damage may hide the state.
       const survived = await openSurvived(stopped).catch(() => undefined)
       try {
-        return { fault, supersededBy, cell: survived ? storedCell(survived.state.tree, stopped, () => false) : null }
+        return {
+          fault,
+          supersededBy,
+          cell: survived ? storedCell(await loadRescue(), survived.state.tree, stopped, () => false) : null,
+        }
       } catch {
         return { fault, supersededBy, cell: null }
       } finally {

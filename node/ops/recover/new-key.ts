@@ -11,7 +11,7 @@ import { writeNew } from '../../base/cli/output.ts'
 import { openNodeKey, sealOf } from '../../base/sealing/node-key.ts'
 import { ensureDirectory, writeFileDurable } from '../../base/storage/files.ts'
 import { formatNodeKey } from '../../base/storage/key-file.ts'
-import { exchangeOwner } from '../../extras/files/folders/index.ts'
+import { loadRescue } from '../../base/host/rescue.ts'
 import {
   certifiedName,
   createLookout,
@@ -46,13 +46,14 @@ export function takeNewKey(io: Io, isStolen: boolean, seeksMembers = false): Pro
     const targets = [cell, chain, wal, journal, paths.certificate, paths.key, formerKeyFile(paths)]
     for (const path of [...targets.map(stagedOf), `${stagedOf(cell)}.ready`])
       await rm(path, { recursive: true, force: true })
+    const { exchangeOwner } = await loadRescue()
     const survived = await openSurvived(stopped)
     if (survived === undefined) throw new CodedError('E_CELL_NO_STATE', 'this node has no copy of its cell’s state')
     try {
       let ownsFolders = false
       const tree = exchangeKey(survived.state.tree, old, peerId, (draft) => {
         resealSecrets(draft, former, peerId)
-        ownsFolders = exchangeOwner(draft, old, peerId)
+        ownsFolders = exchangeOwner?.(draft, old, peerId) ?? false
       })
       const name = certifiedName(survived.state.tree, old) || stopped.self.name
       const terms = { mesh: owner.meshId, cell: owner.cell, subject: peerId, issuer: peerId, issued: Date.now() }

@@ -11,7 +11,7 @@ import { servePeer } from '../../base/http/peer-route.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { openNodeKey } from '../../base/sealing/node-key.ts'
-import { folders } from '../../extras/files/folders/index.ts'
+import { loadRescue } from '../../base/host/rescue.ts'
 import { callNode } from '../../mesh/calls/index.ts'
 import { isAway } from '../../mesh/cell/index.ts'
 import { findOwnWords, listRequests, wordsOf } from '../../mesh/chain/index.ts'
@@ -120,7 +120,7 @@ async function keepDialling({ network }: NodeContext, peerId: string, addresses:
 async function giveFoldersNewKey(node: NodeContext, signal: AbortSignal): Promise<string[]> {
   const file = formerKeyFile(node.paths)
   try {
-    await (await node.load(folders)).replaceFormerKey(await openNodeKey(file), signal)
+    await (await loadRescue()).replaceFormerKey?.(node, await openNodeKey(file), signal)
   } catch (error) {
     return [`A folder still has the former key: ${messageOf(error)}.`]
   }

@@ -30,7 +30,7 @@ import {
 } from '../../mesh/chain/index.ts'
 import { resetClock, trustClock } from '../../mesh/time-api/index.ts'
 import { placesOf, runRestore } from '../backup/index.ts'
-import { cancelReplacement } from '../../extras/ops/replace/index.ts'
+import { loadRescue } from '../../base/host/rescue.ts'
 import { keepOn, recoverWith } from './advice.ts'
 import { liveLeader } from './diagnose-cell.ts'
 import { pathsOf, type LocalNode } from './local-node.ts'
@@ -119,7 +119,7 @@ async function ask(io: Io, step: Step): Promise<string[]> {
   if (step.kind === 'reset-time') return (await client.ask(resetClock)).done
   if (step.kind === 'recover-chain') await client.ask(recoverChain, { without: step.without, accept: step.accept })
   if (step.kind === 'promote') await client.ask(markAlwaysOn, { peer: step.peerId })
-  if (step.kind === 'cancel-replacement') await client.ask(cancelReplacement, { peer: step.peerId })
+  if (step.kind === 'cancel-replacement') await (await loadRescue()).cancelReplacement?.(client, step.peerId)
   if (step.kind === 'follow') await client.ask(followRecovery, { checkpoint: step.checkpoint })
   if (step.kind === 'move') await client.ask(moveMotion, { change: step.change })
   if (step.kind === 'vote') await client.ask(voteOnMotion, { motion: step.motion })

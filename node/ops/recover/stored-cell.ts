@@ -10,12 +10,13 @@ import {
   type Tree,
 } from '../../../consensus/cell-state/index.ts'
 import { certificateCodec } from '../../../protocols/admission/index.ts'
-import { listFolderOwners } from '../../extras/files/folders/index.ts'
+import type { Rescue } from '../../base/host/rescue.ts'
 import { originOf } from '../../mesh/cell/index.ts'
 import type { Member, StoredCell } from './routes.ts'
 
 /** Reads what a recovery needs from the state of a running or a stopped node. */
 export function storedCell(
+  rescue: Partial<Rescue>,
   tree: Tree,
   place: Parameters<typeof originOf>[0],
   isConnected: (peerId: string) => boolean,
@@ -36,7 +37,7 @@ export function storedCell(
       isConnected: peerId === self || isConnected(peerId),
     })),
     generation: generationOf(tree)?.number ?? 0,
-    folders: listFolderOwners(tree),
+    folders: rescue.listFolderOwners?.(tree) ?? [],
     appliedIndex: applied.index,
     changed: new Date(applied.time).toISOString(),
     pinsElsewhere: countListedPins(tree) - countListedPins(tree, self),

@@ -13,6 +13,7 @@ import { spelled } from '../../base/cli/typed-words.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import { syncDirectory } from '../../base/storage/files.ts'
 import { showMemory, takeSnapshot } from '../journal/index.ts'
+import { loadRescue } from '../../base/host/rescue.ts'
 import { registerForget, registerList } from './cli-memories.ts'
 import { keepMemory, listMemory, readMemory, recoverMemory, sealMemory } from './routes.ts'
 import { formatContent, formatKept, formatState } from './text.ts'
@@ -155,7 +156,7 @@ function registerRecover(memory: Command, io: Io): void {
 }
 
 async function loadKey(io: Io, file: string): Promise<string> {
-  const { readKey } = await import('../../extras/files/folders/index.ts')
+  const { readKey } = await import('../../base/age/read-key.ts')
   return readKey(io, file).catch((error: unknown) => {
     if (!(error instanceof CodedError) || error.code !== 'E_FOLDER_KEY') throw error
     throw new CodedError('E_MEMORY_KEY', error.message, {
@@ -166,10 +167,9 @@ async function loadKey(io: Io, file: string): Promise<string> {
 
 /** The key is on the disk before the cell encrypts anything to it. @returns its public half */
 async function provideKey(io: Io, file: string): Promise<string> {
-  const { checkKeyPlace, formatIdentity, identityOf, parseIdentities } =
-    await import('../../extras/files/folders/index.ts')
+  const { formatIdentity, identityOf, parseIdentities } = await import('../../base/age/age-keys.ts')
   if (file !== '-' && !existsSync(file) && !/AGE-SECRET-KEY-1/i.test(file)) {
-    await checkKeyPlace(createClient(io), file)
+    await (await loadRescue()).checkKeyPlace?.(createClient(io), file)
     await writeNew(file, [Buffer.from(`${formatIdentity(identityOf())}\n`)], 0o600, true)
     await syncDirectory(dirname(resolve(file)))
     advise(

@@ -9,7 +9,8 @@ import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { codeOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
-import { decrypt, encrypt, formatIdentity, parseIdentities, type Identity } from '../../extras/files/folders/index.ts'
+import { decrypt, encrypt } from '../../base/age/age.ts'
+import { formatIdentity, parseIdentities, type Identity } from '../../base/age/age-keys.ts'
 import {
   MAX_NODES,
   nodeSync,

@@ -7,7 +7,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { verify } from '../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
-import { parseIdentities, type Identity } from '../../extras/files/folders/index.ts'
+import { parseIdentities, type Identity } from '../../base/age/age-keys.ts'
 import { namesOf } from '../../mesh/cell/index.ts'
 import {
   findWriter,

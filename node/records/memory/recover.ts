@@ -8,8 +8,8 @@ import type { NodeContext } from '../../base/host/node-context.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import type { Handler } from '../../base/http/serve.ts'
-import { parseIdentities, type Identity } from '../../extras/files/folders/index.ts'
-import { holds } from '../../extras/files/hosting/index.ts'
+import { parseIdentities, type Identity } from '../../base/age/age-keys.ts'
+import { loadRescue } from '../../base/host/rescue.ts'
 import { claimsOn } from '../../files/pins/index.ts'
 import { sharedContent } from '../../files/shared-content/index.ts'
 import { callNode } from '../../mesh/calls/index.ts'
@@ -71,9 +71,9 @@ function createHostedSearch({
   }
   return async (isSought) => {
     const found: { tenant: string; root: string; hosted: Hosted }[] = []
-    for (const key of cellState ? holds.keys(cellState.tree).toArray() : []) {
-      const [tenant, subject, root] = key.split('/') as [string, string, string]
-      const hosted = subject === root && (known.get(root) ?? (await inspect(CID.parse(root))))
+    const { listHostedRoots } = await loadRescue()
+    for (const { tenant, root } of (cellState && listHostedRoots?.(cellState.tree)) ?? []) {
+      const hosted = known.get(root) ?? (await inspect(CID.parse(root)))
       if (hosted) found.push({ tenant, root, hosted })
     }
     known = new Map(found.map(({ root, hosted }) => [root, hosted]))

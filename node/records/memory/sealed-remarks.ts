@@ -6,7 +6,8 @@ import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { orUndefined } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { decrypt, encrypt, type Identity } from '../../extras/files/folders/index.ts'
+import { decrypt, encrypt } from '../../base/age/age.ts'
+import type { Identity } from '../../base/age/age-keys.ts'
 import { copiesOf, waitForCopy, type PinDocument } from '../../files/pins/index.ts'
 import {
   type KeptRemark,

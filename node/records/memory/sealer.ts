@@ -4,7 +4,7 @@ import { execute, isMemoryPin, memberOf, pinOf } from '../../../consensus/cell-s
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { hosting } from '../../extras/files/hosting/index.ts'
+import { pinHosting } from '../../files/pins/index.ts'
 import { checkStored, copiesOf } from '../../files/pins/index.ts'
 import { Coverage, findWriter, journal, type Part } from '../journal/index.ts'
 import { memorySet, memorySetKeys, type Settings } from './commands.ts'
@@ -230,7 +230,7 @@ export class Sealer {
       const end = had.filter((host) => !hosts.includes(host) && isMemoryPin(pin))
       if (add.length + end.length === 0 || !(roots.includes(pin) || (await isSnapshot(node, pin.cid)))) continue
       await (
-        await node.load(hosting)
+        await node.load(pinHosting)
       )
         .place(pin.cid, { add, end }, signal)
         .catch(ignoreUnpinned)

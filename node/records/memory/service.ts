@@ -7,8 +7,8 @@ import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
-import { encrypt } from '../../extras/files/folders/index.ts'
-import { hosting } from '../../extras/files/hosting/index.ts'
+import { encrypt } from '../../base/age/age.ts'
+import { pinHosting } from '../../files/pins/index.ts'
 import { copiesOf } from '../../files/pins/index.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
 import { journal, type PinnedMemory } from '../journal/index.ts'
@@ -110,7 +110,7 @@ async function keep(
       hint: 'add --key-file FILE',
     })
   for (const host of hosts ?? [])
-    if (!before?.hosts.includes(host)) await (await node.load(hosting)).allowance(host, signal)
+    if (!before?.hosts.includes(host)) await (await node.load(pinHosting)).allowance(host, signal)
   await sealer.change({
     ...given,
     isOn: !off,

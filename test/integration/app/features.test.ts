@@ -41,7 +41,7 @@ describe('the feature that docs/internals/adding-a-feature.md adds', () => {
     for (const [path, text] of await exampleFiles()) await checkout.write(path, text)
     await checkout.change('node/features.ts', (table) =>
       `import { notes } from './extras/state/notes/feature.ts'\n${table}`.replace(
-        'OPTIONAL: readonly Feature[] = [',
+        'FEATURES: readonly Feature[] = [',
         '$&\n  notes,',
       ),
     )

@@ -22,5 +22,6 @@ export const folders: Feature<FolderSharing> = defineFeature<FolderSharing>({
     mayHold: { what: 'changes of folders that it has not sent', need: ['folder.sync'] },
     handIn: async (node, { signal }) => node.ifRunning(folders)?.handIn(signal) ?? [],
   },
+  rescue: () => import('./rescue.ts'),
   service: () => import('./device/service.ts'),
 })

@@ -16,6 +16,7 @@ export const hosting = defineFeature<Hosting>({
   actions: ['pin.host'],
   queries: { hosting: { need: NOBODY, columns: [['HOSTS OTHERS', 0, (row) => row.at('isHost').flag('yes', 'no')]] } },
   onPartnerGone: async (...gone) => (await import('./former-hosts.ts')).endCopiesAt(...gone),
+  rescue: () => import('./rescue.ts'),
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/hosting$', '/api/v1/hosting/'], maps: ['host-guests', 'host-copies'] },
 })

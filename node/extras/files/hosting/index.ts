@@ -1,5 +1,5 @@
 // What other features may import from this one.
-export { copySet, holds } from './commands.ts'
+export { copySet } from './commands.ts'
 export { hosting } from './feature.ts'
 export { foldersWithKey, hostClaimOf, hostedFolders } from './tenant-edit.ts'
 export { outlineIn } from './outline.ts'

@@ -23,8 +23,6 @@ export interface FoundHeads {
 
 /** The tenant's side of hosting. `host` is the name of another cell. Only `find`, `copies` and `place` work on a light node. */
 export interface Hosting extends PinHosting {
-  /** Asks a host for this cell's allowance. @throws {CodedError} E_HOST_UNKNOWN, E_HOST_DENIED, E_PEER_UNREACHABLE */
-  allowance(host: string, signal: AbortSignal): Promise<{ spaceBytes: number; usedBytes: number }>
   /**
    * Brings a host up to date, audits it when that is due, and records the outcome for `copies`, `doctor` and alerts. A
    * failure of the host is an outcome, not an error. Call it again until the state is `held`, and then now and then.

@@ -17,6 +17,7 @@ export const ipfs = defineFeature<Outside>({
       columns: [['FROM OUTSIDE', 0, (row) => row.at('isFromOutside').flag('yes', 'no')]],
     },
   },
+  rescue: () => import('./rescue.ts'),
   service: () => import('./service.ts'),
   onDemand: { paths: [], maps: ['pin-outside', 'pin-public'] },
 })

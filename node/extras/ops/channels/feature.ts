@@ -16,6 +16,7 @@ export const channels = defineFeature<Channels>({
   queries: {
     push: { need: ['folder.sync', 'alert.read'], columns: [['BROWSERS', 0, (row) => row.at('browsers').text()]] },
   },
+  rescue: () => import('./rescue.ts'),
   service: () => import('./service.ts'),
   onDemand: {
     paths: ['/api/v1/channels'],

@@ -1,5 +1,4 @@
 // What other features may import from this one.
-export { channelMap } from './commands.ts'
 export { channels } from './feature.ts'
 export { SharedMap } from './shared-map.ts'
 export { ALL_BROWSERS } from './types.ts'

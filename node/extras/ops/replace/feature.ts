@@ -30,6 +30,7 @@ export const replace = defineFeature({
     },
   },
   routes: () => import('./routes.ts'),
+  rescue: () => import('./rescue.ts'),
   service: () => import('./service.ts'),
   onDemand: {
     paths: ['/api/v1/replacements'],

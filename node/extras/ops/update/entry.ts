@@ -10,7 +10,7 @@ import { hasUpdates } from './places.ts'
  * @param runHere - runs the command line with this program
  * @returns the exit code
  */
-export async function withUpdates(
+export async function launch(
   { path, isRun }: { path: string | undefined; isRun: boolean },
   runHere: () => Promise<number>,
 ): Promise<number> {

@@ -43,6 +43,7 @@ export const update = defineFeature({
   routes: () => import('./routes.ts'),
   config: () => import('./config.ts'),
   commands: () => import('./commands.ts'),
+  launcher: () => import('./entry.ts'),
   service: () => import('./service.ts'),
   onDemand: {
     paths: ['/api/v1/update'],

@@ -38,6 +38,7 @@ export const kv = defineFeature<KeyService>({
     },
   },
   shared: async () => [{ kind: 'keys', name: 'shared/*', audience: MESH, end: null }],
+  rescue: () => import('./rescue.ts'),
   service: () => import('./service.ts'),
   onDemand: { paths: ['/api/v1/kv/'], maps: ['kv'] },
   limits: {

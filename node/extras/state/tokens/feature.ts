@@ -23,6 +23,7 @@ export const tokens = defineFeature<Tokens>({
       columns: [['STATUS', 0, (row) => row.at('standing').text()]],
     },
   },
+  rescue: () => import('./rescue.ts'),
   service: () => import('./service.ts'),
   onRemoved: async (node, peerId): Promise<string[]> => (await import('./removal.ts')).endTokensOf(node, peerId),
   onDemand: { paths: ['/api/v1/tokens', '/api/v1/policy'], maps: ['tokens', 'policy'] },

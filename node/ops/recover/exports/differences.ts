@@ -20,7 +20,7 @@ import { bytesOfKey, KeyView, type KeyRecord } from '../../../../consensus/kv/in
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { isSetName, namesIn, versionsOf } from '../../../files/names/index.ts'
 import { agreedNames, claimsOn, exportRowOf, pinExportRow, type NameValue } from '../../../files/pins/index.ts'
-import { listLostRevocations } from '../../../extras/state/tokens/index.ts'
+import type { Rescue } from '../../../base/host/rescue.ts'
 import { compareSettings } from './settings.ts'
 
 const ALL_KEYS = { from: '', to: undefined }
@@ -66,8 +66,8 @@ export type Rows = Generator<ExportRow | undefined>
 export const isDamage = (error: unknown): boolean => /_(CORRUPT|MISSING|DIVERGED|FOREIGN)$/.test(codeOf(error))
 
 /** Yields undefined for each entry that it passes over, so that the caller can let other work run. */
-export function* listDifferences(yielded: Tree, kept: Tree, origin: Origin): Rows {
-  yield* despiteDamage('revocations', compareRevocations(yielded, kept, origin))
+export function* listDifferences(yielded: Tree, kept: Tree, origin: Origin, rescue: Partial<Rescue>): Rows {
+  yield* despiteDamage('revocations', compareRevocations(yielded, kept, origin, rescue))
   const { sharedIndex, isContained } = findFork(yielded, kept)
   if (isContained) return
   const recorded = findCommonState(yielded, kept)
@@ -80,7 +80,7 @@ export function* listDifferences(yielded: Tree, kept: Tree, origin: Origin): Row
   yield* despiteDamage('pins', comparePins(yielded, kept, common))
   yield* despiteDamage('names', withTheirPins(compareNames(yielded, kept, common), yielded, kept, common))
   yield* despiteDamage('keys', compareKeys(new KeyView(yielded), new KeyView(kept)))
-  yield* despiteDamage('settings', compareSettings(yielded, kept, common))
+  yield* despiteDamage('settings', compareSettings(yielded, kept, common, rescue))
   yield* despiteDamage('removals', listRemovals(yielded, kept, common))
 }
 
@@ -93,14 +93,14 @@ function* despiteDamage(part: string, rows: Rows): Rows {
   }
 }
 
-function* compareRevocations(yielded: Tree, kept: Tree, origin: Origin): Rows {
+function* compareRevocations(yielded: Tree, kept: Tree, origin: Origin, rescue: Partial<Rescue>): Rows {
   const known = new Set(Array.from(revocations(kept), ({ peerId }) => peerId))
   for (const { peerId } of revocations(yielded)) {
     if (known.has(peerId)) continue
     const entry = rosterEntry(kept, origin, peerId) ?? rosterEntry(yielded, origin, peerId)
     yield { type: 'revocation', peerId, name: entry?.name || peerId }
   }
-  for (const revoked of listLostRevocations(yielded, kept)) yield { type: 'token', revoked }
+  for (const revoked of rescue.listLostRevocations?.(yielded, kept) ?? []) yield { type: 'token', revoked }
 }
 
 /** A pin whose copies have moved since the fork counts as changed, because the state does not tell the two apart. */

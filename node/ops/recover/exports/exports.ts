@@ -13,9 +13,10 @@ import { identifyGeneration, listYielded, openSurvived, originOf, unmarkYielded 
 import { placesOf } from '../../backup/index.ts'
 import { refusal } from '../plan.ts'
 import type { ExportFacts, RunningFacts } from '../routes.ts'
+import { loadRescue } from '../../../base/host/rescue.ts'
 import { exportRow, isDamage, listDifferences, type ExportRow } from './differences.ts'
 import { listExportFiles } from './files.ts'
-import { importRows, labelRow, revokeToken } from './import.ts'
+import { importRows, labelRow } from './import.ts'
 
 const ENTRIES_PER_TURN = 512
 const MAX_NAMED = 16
@@ -102,14 +103,18 @@ export class Exports {
     const { peerId, cell } = membership.self
     let seen = 0
     let canRevoke = true
+    const rescue = await loadRescue()
     let survived: Awaited<ReturnType<typeof openSurvived>>
     try {
       survived = await openSurvived({ directory, owner: { meshId: membership.meshId, peerId, cell } })
-      for (const row of survived ? listDifferences(survived.state.tree, cellState!.tree, originOf(membership)) : []) {
+      for (const row of survived
+        ? listDifferences(survived.state.tree, cellState!.tree, originOf(membership), rescue)
+        : []) {
         signal?.throwIfAborted()
         if (++seen % ENTRIES_PER_TURN === 0) await nextTurn()
         // A revoked token must not wait for the import, which gets only those that the cell could not revoke now.
-        if (row?.type === 'token' && canRevoke) await revokeToken(this.#node, row).catch(() => (canRevoke = false))
+        if (row?.type === 'token' && canRevoke)
+          await rescue.revokeToken?.(this.#node, row.revoked).catch(() => (canRevoke = false))
         if (row !== undefined && !(row.type === 'token' && canRevoke)) yield row
       }
     } catch (error) {

@@ -2,11 +2,9 @@ import { pinOf, requestOf } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { counted } from '../../../base/cli/text.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { OWNER } from '../../../base/http/caller.ts'
+import { loadRescue } from '../../../base/host/rescue.ts'
 import { isSetName, nameSet, newestOf } from '../../../files/names/index.ts'
 import { agreedNames } from '../../../files/pins/index.ts'
-import { kv } from '../../../extras/state/kv/index.ts'
-import { tokenRevoke } from '../../../extras/state/tokens/index.ts'
 import type { ExportRow } from './differences.ts'
 
 const AT_ONCE = 16
@@ -23,9 +21,10 @@ export async function importRows(node: NodeContext, read: () => AsyncIterable<Ex
   // A damaged line must end the import before it has changed anything.
   for await (const _ of read()) continue
   await node.cellState!.read()
+  const { revokeToken, importKey } = await loadRescue()
   for await (const row of read()) {
     if (row.type === 'revocation') await revokeStranger(node, row)
-    if (row.type === 'token') await revokeToken(node, row)
+    if (row.type === 'token') await revokeToken?.(node, row.revoked)
   }
   // The versions of names take over the claims of these pins.
   const notes = await importPins(node, read, signal)
@@ -33,7 +32,7 @@ export async function importRows(node: NodeContext, read: () => AsyncIterable<Ex
   const batch: Row<'name' | 'key'>[] = []
   const send = async (row: Row<'name' | 'key'>): Promise<void> => {
     signal.throwIfAborted()
-    if (await (row.type === 'name' ? setName(node, row, signal) : setKey(node, row))) return
+    if (await (row.type === 'name' ? setName(node, row, signal) : importKey?.(node, row))) return
     if (passed.count++ === 0) passed.first = labelRow(row)
   }
   for await (const row of read())
@@ -51,15 +50,6 @@ async function revokeStranger({ cellState, membership }: NodeContext, { peerId }
   if (membership.verifier.findEntry(membership.self.cell, peerId)?.status === 'active') return
   const reason = 'revoked in another history'
   await cellState!.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
-}
-
-export async function revokeToken({ cellState }: NodeContext, { revoked }: Row<'token'>): Promise<void> {
-  try {
-    await cellState!.submit(requestOf(tokenRevoke, { start: revoked }))
-  } catch (error) {
-    // The cell forgets a token that has expired.
-    if (codeOf(error) !== 'E_TOKEN_UNKNOWN') throw error
-  }
 }
 
 async function setName(
@@ -88,25 +78,6 @@ async function setName(
     if (codeOf(error) !== 'E_NAME_CHANGED') throw error
   }
   return agreedNames.get(cellState!.tree, name)?.[0]?.[0] === cid
-}
-
-async function setKey(node: NodeContext, { value, was, expires, ...row }: Row<'key'>): Promise<boolean> {
-  const [store, key] = [await node.load(kv), Buffer.from(row.key, 'base64')]
-  const [present] = (await store.range(OWNER, { key })).kvs
-  const found = present === undefined ? null : present.value.toBase64()
-  const ttl = expires === 0 ? undefined : Math.ceil((expires - node.clock.earliest()) / 1000)
-  if (found === value || (ttl ?? 1) <= 0) return true
-  if (found !== was) return false
-  const { succeeded } = await store.txn(OWNER, {
-    compare: [{ key, target: 'mod', result: 'equal', number: present?.modRevision ?? 0 }],
-    success: [
-      value === null
-        ? { type: 'deleteRange', key }
-        : { type: 'put', key, value: Buffer.from(value, 'base64'), ...(ttl && { ttl }) },
-    ],
-    failure: [],
-  })
-  return succeeded
 }
 
 /**

@@ -1,7 +1,7 @@
 // The export lists the settings that differ, unless the common state shows that only the cell has changed them. A person repeats them.
 import { entries, featureMapKeys, get, type Tree } from '../../../../consensus/cell-state/index.ts'
 import type { CommonState } from '../../../../consensus/cell-state/common-state.ts'
-import { agreedPolicy } from '../../../extras/state/tokens/index.ts'
+import type { Rescue } from '../../../base/host/rescue.ts'
 import type { Rows } from './differences.ts'
 
 /** The values of a busy map also change without a person, so only its keys are compared. */
@@ -24,8 +24,8 @@ const SETTINGS: { map: string; label: string; start?: string; isBusy?: true }[] 
   { map: 'agents', label: 'the agent', isBusy: true },
 ]
 
-export function* compareSettings(yielded: Tree, kept: Tree, common: CommonState): Rows {
-  const [text, other] = [yielded, kept].map((tree) => agreedPolicy(tree)?.text ?? '')
+export function* compareSettings(yielded: Tree, kept: Tree, common: CommonState, rescue: Partial<Rescue>): Rows {
+  const [text, other] = [yielded, kept].map((tree) => rescue.readPolicy?.(tree) ?? '')
   const parts = (tree: Tree) => [...entries(tree, { prefix: featureMapKeys('policy') })]
   const isOldPolicy =
     text !== '' ? parts(yielded).every((part) => common.has(...part)) : parts(kept).every(([key]) => common.lacks(key))

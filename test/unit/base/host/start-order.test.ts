@@ -1,6 +1,6 @@
 import { expect } from 'chai'
 import { inStartOrder } from '../../../../node/base/host/catalog.ts'
-import { CORE, FEATURES } from '../../../../node/features.ts'
+import { FEATURES } from '../../../../node/features.ts'
 
 describe('the order in which features start', () => {
   const order = (...features: Parameters<typeof inStartOrder>[0]) => inStartOrder(features).map(({ name }) => name)
@@ -15,7 +15,7 @@ describe('the order in which features start', () => {
     expect(() => order({ name: 'a', needs: ['b'] }, { name: 'b', wants: ['a'] })).to.throw('a, b, a')
   })
 
-  it('exists for the core alone and for all features', () => {
-    for (const features of [CORE, FEATURES]) expect(inStartOrder(features)).to.have.members(features)
+  it('exists for the features of the program', () => {
+    expect(inStartOrder(FEATURES)).to.have.members(FEATURES)
   })
 })

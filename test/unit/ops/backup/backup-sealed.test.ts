@@ -2,9 +2,10 @@ import { expect } from 'chai'
 import { Draft } from '../../../../consensus/cell-state/draft.ts'
 import { initialState } from '../../../../consensus/cell-state/index.ts'
 import { alertMap } from '../../../../node/extras/ops/watch/commands.ts'
+import { loadRescue } from '../../../../node/base/host/rescue.ts'
 import { notesOnSealed, restoredState } from '../../../../node/ops/backup/state.ts'
 import { backupOf } from '../../../helpers/cell/backup-of.ts'
-import { channelMap } from '../../../../node/extras/ops/channels/index.ts'
+import { channelMap } from '../../../../node/extras/ops/channels/commands.ts'
 import { secrets } from '../../../../node/mesh/cell/index.ts'
 import { BOX_BYTES } from '../../../../node/mesh/cell/secret-box.ts'
 
@@ -19,7 +20,7 @@ async function restored(kind: string, peerId: string) {
   for (const key of ['silence/lag', 'to/all', 'told/pin-copies']) alertMap.set(draft, key, '{}')
   const tree = await restoredState(backupOf(draft.tree), { kind, peerId }, true)
   const keys = [secrets, channelMap, alertMap].flatMap((map) => [...map.keys(tree)])
-  return { keys, notes: [...notesOnSealed(draft.tree, { kind, peerId })].join('\n') }
+  return { keys, notes: [...notesOnSealed(draft.tree, { kind, peerId }, await loadRescue())].join('\n') }
 }
 
 describe('the channels of a backup', () => {

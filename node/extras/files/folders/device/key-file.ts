@@ -1,5 +1,4 @@
-/** Reads and writes the files of recovery keys for the command line. */
-import { createReadStream } from 'node:fs'
+/** Writes the files of recovery keys for the command line. */
 import { realpath, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { CodedError, plainReasonOf } from '../../../../../protocols/shared/errors.ts'
@@ -8,35 +7,9 @@ import type { Io } from '../../../../base/cli/io.ts'
 import { isStdout, refuseExisting, writeNew } from '../../../../base/cli/output.ts'
 import { printable } from '../../../../base/cli/text.ts'
 import { syncDirectory } from '../../../../base/storage/files.ts'
-import { formatIdentity } from '../../../../base/age/age-keys.ts'
-import { findKeys } from '../../../../base/age/key-text.ts'
 import { isWithin } from './paths.ts'
 import { listFolders } from './routes.ts'
 import { fileOfStdout } from '../../../../base/system/output.ts'
-
-const MAX_FILE_BYTES = 16_777_216
-
-/** Returns only the keys of a file, which may be the export of a password manager with other secrets. */
-export async function readKey(io: Io, file: string): Promise<string> {
-  if (/^\s*AGE-SECRET-KEY-1/i.test(file))
-    throw new CodedError('E_USAGE', '--key takes a file, because other users can see the arguments of a command', {
-      hint: 'write the key to a file, or give --key - and type it',
-    })
-  let text = ''
-  try {
-    for await (const chunk of file === '-' ? io.stdin : createReadStream(file)) {
-      text += Buffer.from(chunk).toString('latin1')
-      if (text.length > MAX_FILE_BYTES) break
-    }
-  } catch (error) {
-    throw new CodedError('E_FOLDER_KEY', `the key file ${file} cannot be read (${plainReasonOf(error)})`, {
-      hint: 'name the file that holds the key from "kairos folder add"',
-    })
-  }
-  return findKeys(text, file === '-' ? 'the input' : `the key file ${file}`)
-    .map(formatIdentity)
-    .join('\n')
-}
 
 const isFile = (file: string | undefined): file is string => file !== undefined && !isStdout(file)
 
