@@ -5,7 +5,7 @@ import * as routes from '../../node/files/names/routes.ts'
 import { historyFor } from '../../node/files/names/shared-names.ts'
 import { grantsOn } from '../../node/files/pins/marks/grants.ts'
 import { setShare } from '../../node/mesh/shares/index.ts'
-import { LIMITED, NamesCell, NamesMember, READERS, signalOf } from '../helpers/content/names-cell.ts'
+import { LIMITED, NamesCell, NamesMember, READERS, askerOf } from '../helpers/content/names-cell.ts'
 import { NamesModel, ReleasedModel } from '../helpers/content/names-model.ts'
 import { newSeeds, rounds } from '../helpers/seeds.ts'
 import { Crashed, Fuse } from '../helpers/storage/memory-sublevel.ts'
@@ -75,7 +75,7 @@ class Run {
   #add(name: string, cid: string, isLimited: boolean, days?: number, keep?: string) {
     this.#cell.stored.add(cid)
     const options = { mode: 'recursive', expiresInSeconds: days ? days * 86_400 : 'never', added: { name, keep } }
-    return this.#member.pins.add(cid, options, signalOf(isLimited ? LIMITED : OWNER))
+    return this.#member.pins.add(cid, options, askerOf(isLimited ? LIMITED : OWNER))
   }
 
   #set(name: string, cid: string, how: object) {
@@ -205,7 +205,7 @@ class Run {
         2,
         () => {
           const [root, only] = versions.length > 0 && dice.chance(0.5) ? [versions[0].cid, name] : [cid, undefined]
-          const remove = () => member.pins.remove(root, signalOf(caller), { dropsVersions: true, name: only })
+          const remove = () => member.pins.remove(root, askerOf(caller), { dropsVersions: true, name: only })
           return [[root, only], remove, () => model.unpin(root, only, isLimited)]
         },
       ],
@@ -213,7 +213,7 @@ class Run {
       'pin add': [
         isLimited || this.#isMigrating ? 0 : 1,
         () => {
-          const pin = () => (cell.stored.add(cid), member.pins.add(cid, { expiresInSeconds: 'never' }, signalOf()))
+          const pin = () => (cell.stored.add(cid), member.pins.add(cid, { expiresInSeconds: 'never' }, askerOf()))
           return [[cid], pin, () => model.pin(cid)]
         },
       ],
@@ -245,10 +245,10 @@ class Run {
 
   async #check(): Promise<void> {
     const [cell, model, { names, node }] = [this.#cell, this.#model, this.#member]
-    const { found } = await names.own.page({ limit: 100 }, () => true, signalOf())
+    const { found } = await names.own.page({ limit: 100 }, () => true, askerOf())
     expect(found.map(({ name }) => name)).to.have.members([...model.names.keys()])
     for (const text of ALL_NAMES) {
-      const [history, name] = [await names.own.history(text, signalOf()), model.names.get(text)]
+      const [history, name] = [await names.own.history(text, askerOf()), model.names.get(text)]
       const listed = history?.versions().toArray() ?? []
       const line = (number, cid, time, expires = Infinity) => [number, cid, time, this.#isMigrating || expires].join()
       expect(

@@ -6,8 +6,7 @@ import { NO_CONTENT } from '../../files/content/disabled.ts'
 import type { Content, DataGuard } from '../../files/content/index.ts'
 import { callerWithin, requireRight } from '../../base/host/member-limit.ts'
 import { READERS } from '../../base/host/query-topic.ts'
-import { callerOf } from '../../base/http/call-signals.ts'
-import type { Caller } from '../../base/http/caller.ts'
+import { ownWork, type Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { kindsClosedTo } from '../../files/pins/claims/readers.ts'
 import { ROLES } from '../../base/host/roles.ts'
@@ -64,8 +63,8 @@ export async function startContent(runtime: Runtime, services: Agreeing): Promis
         patienceMs: (root) => (isPinned(root) ? Infinity : patienceFor(services)),
       },
       describeAbsence: (root) => describeAbsence(services, root),
-      resolveName: (path, signal, at) => runtime.features.use(names).resolvePath(path, signal, at),
-      guardOf: (signal) => guardOf(runtime, callerOf(signal)),
+      resolveName: (path, asker, at) => runtime.features.use(names).resolvePath(path, asker, at),
+      guardOf: (caller) => guardOf(runtime, caller),
       members: {
         mayPush: (peer) => isOfCell(membership, peer, ['full', 'light']),
         authorizePush: (peer) => requireRight(membership.limitOf(peer), ['content.add']),
@@ -127,7 +126,10 @@ function pinnedTest({ late }: Runtime, { cell, membership }: Agreeing): (root: C
   const answers = new Map<string, boolean>()
   async function ask(pins: PinService, root: string): Promise<void> {
     answers.set(root, true)
-    answers.set(root, await pins.operations.get(root, AbortSignal.timeout(ASK_PIN_MS)).then(Boolean, () => false))
+    answers.set(
+      root,
+      await pins.operations.get(root, ownWork(AbortSignal.timeout(ASK_PIN_MS))).then(Boolean, () => false),
+    )
     setTimeout(() => answers.delete(root), PIN_ANSWER_MS).unref()
   }
   return (cid) => {

@@ -77,7 +77,7 @@ export function staysInCell({ openTo, params = [] }: QueryDeclaration): boolean 
   return openTo === undefined || params.includes('cid')
 }
 
-export interface Asker {
+export interface QueryAsker {
   /** Undefined when the question comes from this node's own API. */
   peer?: PeerId
   /** The peer is of another cell, a witness, a relay or a limited member, so it must be told no path and no free text. */
@@ -89,5 +89,5 @@ export interface Asker {
 /** Yields JSON rows of at most 64 KiB each. Peers choose `params`, so they must be checked and bounded. */
 export type QueryAnswer = (
   params: Readonly<Record<string, string | number | boolean | null | undefined>>,
-  asker: Asker,
+  asker: QueryAsker,
 ) => AsyncIterable<unknown>

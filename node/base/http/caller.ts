@@ -47,6 +47,24 @@ export interface Caller {
 export const OWNER: Caller = Object.freeze({ name: 'owner', right: 'admin' })
 /** The caller of a route that needs no token. */
 export const ANONYMOUS: Caller = Object.freeze({ name: 'anonymous', right: 'none' })
+/** The caller of what the node does by itself. No request can have it. */
+export const NODE: Caller = Object.freeze({ name: 'node', right: 'admin' })
+
+/**
+ * For whom work is done. An operation that checks a right takes this in place of a signal, so that it holds every route
+ * and transport to the same rule. A handler passes on the `asker` of its call, and other work uses `ownWork`.
+ */
+export interface Asker {
+  caller: Caller
+  signal: AbortSignal
+  /** The call has the parameter `stale`, so an answer may be out of date. */
+  stale: boolean
+}
+
+/** Work with every right: the node's own tasks, and a feature that reads its own data for a call that it has allowed. */
+export function ownWork(signal: AbortSignal): Asker {
+  return { caller: NODE, signal, stale: false }
+}
 
 /** What an authenticator sees of a request. Transports other than HTTP give only the `authorization` header. */
 export interface Credentials {

@@ -1,6 +1,6 @@
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { trackingChanges } from './call-changes.ts'
-import { authenticateOwner, checkRight, type Admit, type Caller, type Credentials } from './caller.ts'
+import { authenticateOwner, checkRight, type Admit, type Asker, type Caller, type Credentials } from './caller.ts'
 import { mediaTypeOf } from './media-type.ts'
 import { validateParams } from './params.ts'
 import { checkAction, checkResources, withoutSuggestion } from './rights.ts'
@@ -56,6 +56,13 @@ export abstract class Exchange<Response> {
   constructor(route: Route, caller: Caller) {
     this.route = route
     this.caller = caller
+  }
+
+  abstract get signal(): AbortSignal
+
+  /** This is made only when a handler reads it, because it needs the signal. */
+  get asker(): Asker {
+    return { caller: this.caller, signal: this.signal, stale: this.params['stale'] === true }
   }
 
   readonly answered = (document: unknown): void => {

@@ -3,7 +3,6 @@ import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Log } from '../telemetry/log.ts'
 import { bytes, json, ndjson } from './answer.ts'
-import { withCaller } from './call-signals.ts'
 import type { Caller } from './caller.ts'
 import { Exchange } from './dispatcher.ts'
 import { Reply } from './reply.ts'
@@ -47,11 +46,7 @@ export class HttpCall extends Exchange<Reply | Upgrade> implements Call {
 
   /** The signal is created on first use, because most calls never need it. */
   get signal(): AbortSignal {
-    return (this.#signal ??= withCaller(
-      signalOf(this.outgoing, this.#context.signal, this.caller.ended),
-      this.caller,
-      this.params,
-    ))
+    return (this.#signal ??= signalOf(this.outgoing, this.#context.signal, this.caller.ended))
   }
 
   readonly header = (name: string): string | undefined => this.outgoing.req.headers[name]?.toString()

@@ -1,6 +1,5 @@
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { withCaller } from './call-signals.ts'
 import type { Caller } from './caller.ts'
 import { Exchange } from './dispatcher.ts'
 import { mediaTypeOf } from './media-type.ts'
@@ -41,11 +40,7 @@ export class LocalCall extends Exchange<Content> implements Call {
     this.#abandoned ??= new AbortController()
     const { controller, signal = controller?.signal } = this.#options
     const sources = [this.#abandoned.signal, this.#stopping, signal, this.caller.ended]
-    return (this.#signal ??= withCaller(
-      anySignal(sources.filter((source) => source !== undefined)),
-      this.caller,
-      this.params,
-    ))
+    return (this.#signal ??= anySignal(sources.filter((source) => source !== undefined)))
   }
 
   get isForSending(): boolean | undefined {

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { OWNER, type Caller } from './caller.ts'
+import { OWNER, type Asker, type Caller } from './caller.ts'
 import type { Reply } from './reply.ts'
 import type { DocumentOf, ParamsOf, Route, RowOf } from './route.ts'
 
@@ -16,6 +16,8 @@ export interface Call<P = Record<string, unknown>> {
   upload(): AsyncIterable<Uint8Array>
   /** Aborts when the caller has gone or the listener stops. */
   signal: AbortSignal
+  /** The caller and the signal together, for the operations that check rights themselves. */
+  asker: Asker
   /** The HTTP response, for adding a trailer or cutting the connection. A call within the process has none. */
   outgoing: Pick<ServerResponse, 'addTrailers' | 'destroy' | 'socket' | 'req'> | undefined
   /** The bytes of the answer go straight to a socket, which may free them (host/block-buffers.ts). */

@@ -19,7 +19,7 @@ const inUse = new WeakMap<Content, Set<{ root: string }>>()
  */
 export async function* onBases<Row>(
   content: Content,
-  { params: { bases = [] }, caller, signal }: Call<{ bases?: string[] }>,
+  { params: { bases = [] }, caller, signal, asker }: Call<{ bases?: string[] }>,
   add: () => AsyncIterable<Row>,
 ): AsyncGenerator<Row> {
   if (bases.length === 0) return yield* add()
@@ -42,7 +42,7 @@ export async function* onBases<Row>(
     )
   }
   const passesGuard = (root: CID): Promise<boolean> =>
-    Promise.resolve(content.guardOf(signal)?.requireBlock(root, signal)).then(
+    Promise.resolve(content.guardOf(asker)?.requireBlock(root, signal)).then(
       () => true,
       () => false,
     )

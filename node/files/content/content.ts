@@ -17,6 +17,7 @@ import type { Push } from '../../../protocols/blocks/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { roomFor } from '../../base/storage/disk-room.ts'
 import type {
   AddEntry,
@@ -213,12 +214,12 @@ class ContentService implements Content {
     return this.#running().operation(options)
   }
 
-  guardOf(signal: AbortSignal): DataGuard | undefined {
-    return this.#init.guardOf?.(signal)
+  guardOf({ caller }: Asker): DataGuard | undefined {
+    return this.#init.guardOf?.(caller)
   }
 
-  fetchingFor(signal: AbortSignal, options?: FetchOptions): GetBlock {
-    const [get, guard] = [this.fetching(options), this.guardOf(signal)]
+  fetchingFor(asker: Asker, options?: FetchOptions): GetBlock {
+    const [get, guard] = [this.fetching(options), this.guardOf(asker)]
     if (guard === undefined) return get
     const guarded: GetBlock = (cid, ended) => guard.requireBlock(cid, ended).then(() => get(cid, ended))
     return Object.assign(guarded, get)
@@ -240,11 +241,11 @@ class ContentService implements Content {
   async *add(
     entries: AsyncIterable<AddEntry>,
     options: AddOptions,
-    signal: AbortSignal,
+    asker: Asker,
     hooks: AddHooks = {},
   ): AsyncGenerator<AddRow> {
     this.#running()
-    const [lease, guard] = [hooks.lease ?? this.local.hold(), this.guardOf(signal)]
+    const [lease, guard] = [hooks.lease ?? this.local.hold(), this.guardOf(asker)]
     let told: Promise<unknown> = Promise.resolve()
     const store = {
       put: async (cid: CID, bytes: Uint8Array): Promise<CID> => {
@@ -255,17 +256,17 @@ class ContentService implements Content {
         const turn = told.then(() => stored).then(() => hooks.onBlock?.(cid, bytes))
         told = turn.catch(() => undefined)
         await turn
-        await guard?.noteSent(cid, signal, { isAlone: options.car === true })
+        await guard?.noteSent(cid, asker.signal, { isAlone: options.car === true })
         return cid
       },
     }
     const held = { has: (cid: CID) => lease.add(cid).then(() => this.has(cid)), get: (cid: CID) => this.stored(cid) }
-    const target = { store, held, signal }
+    const target = { store, held, signal: asker.signal }
     const built: CID[] = []
     const made = options.car === true ? importCar : addEntries
     try {
-      for await (const { root, ...row } of coded(signal, made(entries, options, target))) {
-        if (options.isSelfContained === true) await guard?.noteSent(root, signal)
+      for await (const { root, ...row } of coded(asker.signal, made(entries, options, target))) {
+        if (options.isSelfContained === true) await guard?.noteSent(root, asker.signal)
         // An archive brings its own links, so its watch decides whether it is complete.
         if (options.car !== true && built.push(root) === BUILT_BATCH) await this.built.add(built.splice(0))
         yield row
@@ -305,20 +306,20 @@ class ContentService implements Content {
     this.#yielding = content
   }
 
-  async resolve(path: string, signal: AbortSignal): Promise<CID> {
-    return (await this.open(path, signal)).cid
+  async resolve(path: string, asker: Asker): Promise<CID> {
+    return (await this.open(path, asker)).cid
   }
 
-  async resolveName(path: string, signal: AbortSignal, at?: string): Promise<string> {
-    return this.#init.resolveName?.(path, signal, at) ?? path
+  async resolveName(path: string, asker: Asker, at?: string): Promise<string> {
+    return this.#init.resolveName?.(path, asker, at) ?? path
   }
 
-  async open(path: string, signal: AbortSignal, sending?: Sending): ReturnType<Content['open']> {
+  async open(path: string, asker: Asker, sending?: Sending): ReturnType<Content['open']> {
     try {
-      const { cid, tree } = await this.#resolve(path, signal, sending)
+      const { cid, tree } = await this.#resolve(path, asker, sending)
       return { cid, ...tree }
     } catch (error) {
-      throw inOurCodes(signal, error)
+      throw inOurCodes(asker.signal, error)
     }
   }
 
@@ -369,48 +370,47 @@ class ContentService implements Content {
     return { freeBytes: Math.max(0, Math.min(quotaBytes - keptBytes, onDisk)), totalBytes: quotaBytes }
   }
 
-  async *cat(path: string, range: ByteRange, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  async *cat(path: string, range: ByteRange, asker: Asker): AsyncGenerator<Uint8Array> {
     yield* coded(
-      signal,
-      this.#read(path, signal, (cid, tree) => readFile(cid, { ...tree, ...range }), range),
+      asker.signal,
+      this.#read(path, asker, (cid, tree) => readFile(cid, { ...tree, ...range }), range),
     )
   }
 
-  async *walk(path: string, signal: AbortSignal, sending?: Sending): AsyncGenerator<WalkEntry> {
-    for await (const entry of coded(signal, this.#read(path, signal, walkTree, sending))) {
-      yield entry.content === undefined ? entry : { ...entry, content: coded(signal, entry.content) }
+  async *walk(path: string, asker: Asker, sending?: Sending): AsyncGenerator<WalkEntry> {
+    for await (const entry of coded(asker.signal, this.#read(path, asker, walkTree, sending))) {
+      yield entry.content === undefined ? entry : { ...entry, content: coded(asker.signal, entry.content) }
     }
   }
 
-  async *car(path: string, signal: AbortSignal, sending?: Sending): AsyncGenerator<Uint8Array> {
-    yield* coded(signal, this.#read(path, signal, exportCar, sending))
+  async *car(path: string, asker: Asker, sending?: Sending): AsyncGenerator<Uint8Array> {
+    yield* coded(asker.signal, this.#read(path, asker, exportCar, sending))
   }
 
-  async *ls(path: string, signal: AbortSignal): AsyncGenerator<LsRow> {
-    yield* coded(signal, this.#read(path, signal, list))
+  async *ls(path: string, asker: Asker): AsyncGenerator<LsRow> {
+    yield* coded(asker.signal, this.#read(path, asker, list))
   }
 
-  async stat(path: string, signal: AbortSignal, { shallow = false } = {}): Promise<StatDocument> {
+  async stat(path: string, asker: Asker, { shallow = false } = {}): Promise<StatDocument> {
     try {
-      const { cid, tree } = await this.#resolve(path, signal)
+      const { cid, tree } = await this.#resolve(path, asker)
       return await statDag(cid, tree, shallow)
     } catch (error) {
-      throw inOurCodes(signal, error)
+      throw inOurCodes(asker.signal, error)
     }
   }
 
-  async *#read<T>(path: string, signal: AbortSignal, read: Read<T>, sending?: Sending): AsyncGenerator<T> {
-    const { cid, tree } = await this.#resolve(path, signal, sending)
+  async *#read<T>(path: string, asker: Asker, read: Read<T>, sending?: Sending): AsyncGenerator<T> {
+    const { cid, tree } = await this.#resolve(path, asker, sending)
     yield* read(cid, tree)
   }
 
-  async #resolve(
-    path: string,
-    signal: AbortSignal,
-    { isForSending }: Sending = {},
-  ): Promise<{ cid: CID; tree: TreeOptions }> {
-    const parsed = parsePath(isNameOrLabel(path) ? await this.resolveName(path, signal) : path)
-    const tree = { get: this.fetchingFor(signal, { isReadOnly: true, isImpatient: true, isForSending }), signal }
+  async #resolve(path: string, asker: Asker, { isForSending }: Sending = {}): Promise<{ cid: CID; tree: TreeOptions }> {
+    const parsed = parsePath(isNameOrLabel(path) ? await this.resolveName(path, asker) : path)
+    const tree = {
+      get: this.fetchingFor(asker, { isReadOnly: true, isImpatient: true, isForSending }),
+      signal: asker.signal,
+    }
     return { cid: await resolvePath(parsed, tree), tree }
   }
 

@@ -1,5 +1,6 @@
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { CAR_TYPE, TAR_TYPE } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { HealthService } from './health/service.ts'
@@ -17,35 +18,32 @@ export function create(node: NodeContext): RunningFeature {
   const { content, repo } = node.operations
   const beside = besideQuota(node.paths)
   const health = node.content.health && new HealthService(node, node.content.health)
-  const versionAt = async (path: string, at: string | undefined, signal: AbortSignal): Promise<string> =>
-    at === undefined ? path : node.content.resolveName(path, signal, at)
+  const versionAt = async (path: string, at: string | undefined, asker: Asker): Promise<string> =>
+    at === undefined ? path : node.content.resolveName(path, asker, at)
   return {
     start: async () => health?.start(),
     stop: async () => health?.stop(),
     serveRoutes: (route: typeof routes) => [
-      serve(route.readContent, async ({ params: { path, at, ...range }, signal, isForSending }) =>
-        content.cat(await versionAt(path, at, signal), { ...range, isForSending }, signal),
+      serve(route.readContent, async ({ params: { path, at, ...range }, asker, isForSending }) =>
+        content.cat(await versionAt(path, at, asker), { ...range, isForSending }, asker),
       ),
-      serve(
-        route.getContent,
-        async ({ params: { path: asked, at, car, name, cids = false }, signal, isForSending }) => {
-          const path = await versionAt(asked, at, signal)
-          if (car) return { type: CAR_TYPE, chunks: content.car(path, signal, { isForSending }) }
-          const entries = asTarEntries(content.walk(path, signal, { isForSending }), asked, name)
-          return { type: TAR_TYPE, chunks: writeTar(entries, { isPrivate: true, hasCids: cids }) }
-        },
-      ),
+      serve(route.getContent, async ({ params: { path: asked, at, car, name, cids = false }, asker, isForSending }) => {
+        const path = await versionAt(asked, at, asker)
+        if (car) return { type: CAR_TYPE, chunks: content.car(path, asker, { isForSending }) }
+        const entries = asTarEntries(content.walk(path, asker, { isForSending }), asked, name)
+        return { type: TAR_TYPE, chunks: writeTar(entries, { isPrivate: true, hasCids: cids }) }
+      }),
       serve(route.listDirectory, async (call) => {
-        const path = await versionAt(call.params.path, call.params.at, call.signal)
+        const path = await versionAt(call.params.path, call.params.at, call.asker)
         return call.params.recursive
           ? (await trees()).listRecursively(node.content, path, call)
-          : content.ls(path, call.signal)
+          : content.ls(path, call.asker)
       }),
       serve(route.diffContent, async (call) => (await trees()).diff(node.content, call)),
       serve(route.listTree, async (call) => (await trees()).listTree(node.content, call)),
       serve(route.getFiles, async (call) => (await trees()).getFiles(node.content, call)),
-      serve(route.statContent, async ({ params: { path, at, ...options }, signal }) =>
-        content.stat(await versionAt(path, at, signal), signal, options),
+      serve(route.statContent, async ({ params: { path, at, ...options }, asker }) =>
+        content.stat(await versionAt(path, at, asker), asker, options),
       ),
       serve(route.showRepo, async () => ({
         ...(await repo.stat()),

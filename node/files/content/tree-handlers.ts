@@ -37,7 +37,7 @@ async function* mapped<Row>(batches: AsyncIterable<Change[]>, rowsOf: (change: C
 }
 
 export async function listRecursively(content: Content, root: string, call: CallOf<'listDirectory'>) {
-  const changes = compareTrees({ after: await content.open(root, call.signal) })
+  const changes = compareTrees({ after: await content.open(root, call.asker) })
   const rowsOf = ({ path, after }: Change): LsRow[] => {
     const { link: _link, cid = '', ...entry } = after!
     return path === '' && entry.type === 'directory' ? [] : [{ name: path.toWellFormed(), cid, ...entry }]
@@ -46,21 +46,21 @@ export async function listRecursively(content: Content, root: string, call: Call
 }
 
 export async function diff(content: Content, call: CallOf<'diffContent'>) {
-  const { params, signal } = call
-  const [before, after] = await Promise.all([content.open(params.from, signal), content.open(params.to, signal)])
+  const { params, asker } = call
+  const [before, after] = await Promise.all([content.open(params.from, asker), content.open(params.to, asker)])
   return answer(call, diffRows(compareTrees({ before, after })))
 }
 
 export async function listTree(content: Content, call: CallOf<'listTree'>) {
-  const { params, caller, signal } = call
+  const { params, caller, signal, asker } = call
   const { path, since } = params
   async function get(cid: CID): Promise<Uint8Array> {
     const bytes = await content.stored(cid, 'checksum')
     if (bytes === undefined) throw new CodedError('E_CONTENT_NOT_FOUND', `${cid} is gone`)
-    await content.guardOf(signal)?.requireBlock(cid, signal)
+    await content.guardOf(asker)?.requireBlock(cid, signal)
     return bytes
   }
-  const after = await content.open(path, signal)
+  const after = await content.open(path, asker)
   const mayCompare = since !== undefined && mayAccess(caller, 'content.read', since)
   const before: Side | undefined = mayCompare ? { cid: parseCid(since), get, signal } : undefined
   const rowsOf = (change: Change): TreeRow[] => {
@@ -70,8 +70,8 @@ export async function listTree(content: Content, call: CallOf<'listTree'>) {
   return answer(call, mapped(compareTrees({ before, after, isPatch: true }), rowsOf))
 }
 
-export async function getFiles(content: Content, { params, signal, isForSending }: CallOf<'getFiles'>) {
-  const { cid: root, ...tree } = await content.open(params.path, signal, { isForSending })
+export async function getFiles(content: Content, { params, signal, asker, isForSending }: CallOf<'getFiles'>) {
+  const { cid: root, ...tree } = await content.open(params.path, asker, { isForSending })
   const directories = new DirectoryReader(tree)
   async function find(path: string): Promise<TarEntry> {
     let cid: CID | undefined = root

@@ -1,4 +1,5 @@
 import { BoundedMap } from '../../../protocols/shared/bounded.ts'
+import type { Asker } from '../../base/http/caller.ts'
 
 import type { Content } from './types.ts'
 
@@ -16,13 +17,13 @@ export function noteTotals(root: string, totals: Totals): void {
 }
 
 /** Counts a stored tree. That costs only its difference from `base`, if this process has counted `base` before. */
-export async function totalsOf(content: Content, root: string, base: string, signal: AbortSignal): Promise<Totals> {
+export async function totalsOf(content: Content, root: string, base: string, asker: Asker): Promise<Totals> {
   const { compareTrees } = await import('./compare.ts')
   const start = known.get(base)
   const totals = { files: 0, bytes: 0, ...start }
   for await (const batch of compareTrees({
-    before: start && (await content.open(base, signal)),
-    after: await content.open(root, signal),
+    before: start && (await content.open(base, asker)),
+    after: await content.open(root, asker),
   }))
     for (const { before, after } of batch) {
       totals.files += Number(isFile(after)) - Number(isFile(before))

@@ -4,6 +4,7 @@ import type { Datastore } from 'interface-datastore'
 import type { CID } from 'multiformats/cid'
 import type { Push } from '../../../protocols/blocks/index.ts'
 import type { CodedError } from '../../../protocols/shared/errors.ts'
+import type { Asker, Caller } from '../../base/http/caller.ts'
 import type { Service } from '../../base/host/service.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { MemberPorts } from './block-service.ts'
@@ -32,8 +33,8 @@ export interface DataGuard {
 }
 
 export interface ContentInit {
-  /** Returns the guard of the call that has this signal, or undefined if its caller may read everything. */
-  guardOf?: (signal: AbortSignal) => DataGuard | undefined
+  /** Returns the guard of a caller, or undefined if it may read everything. */
+  guardOf?: (caller: Caller) => DataGuard | undefined
   /** A running libp2p, which is restarted only together with this service. */
   libp2p: Libp2p
   datastore: Datastore
@@ -92,7 +93,7 @@ export interface AddHooks {
   onBlock?: (cid: CID, bytes: Uint8Array) => Promise<void>
 }
 
-export type NameResolver = (path: string, signal: AbortSignal, at?: string) => Promise<string>
+export type NameResolver = (path: string, asker: Asker, at?: string) => Promise<string>
 
 /** Content that the node pins by itself: its epochs. */
 export interface YieldingContent {
@@ -112,12 +113,7 @@ export interface Content extends Service, ContentOperations {
   readonly health?: StoreHealth
   /** `add` records its own roots. Whoever builds a DAG from bytes with `put` records its root here. */
   readonly built: Pick<BuiltRoots, 'add' | 'find' | 'sweep'>
-  add(
-    entries: AsyncIterable<AddEntry>,
-    options: AddOptions,
-    signal: AbortSignal,
-    hooks?: AddHooks,
-  ): AsyncGenerator<AddRow>
+  add(entries: AsyncIterable<AddEntry>, options: AddOptions, asker: Asker, hooks?: AddHooks): AsyncGenerator<AddRow>
   /** A block that was made here; durable, and held by the lease, when it resolves. @throws {CodedError} E_QUOTA */
   put(cid: CID, bytes: Uint8Array, lease: Lease, options?: PutOptions): Promise<void>
   /** Calls the listener for each new block. @returns a function that ends this */
@@ -128,16 +124,16 @@ export interface Content extends Service, ContentOperations {
   mayServe(peerId: string, cid: CID): Promise<boolean>
   /** Registers content that gives way when a writer finds the store full and a sweep does not help. */
   yieldRoom(content: YieldingContent): void
-  /** Returns the guard of the call that has this signal. `open` and all that reads a path ask it by themselves. */
-  guardOf(signal: AbortSignal): DataGuard | undefined
-  /** As `fetching`, but with the rights of the call that has this signal. */
-  fetchingFor(signal: AbortSignal, options?: FetchOptions): GetBlock
+  /** Returns the guard of the asker. `open` and all that reads a path ask it by themselves. */
+  guardOf(asker: Asker): DataGuard | undefined
+  /** As `fetching`, but with the rights of the asker. */
+  fetchingFor(asker: Asker, options?: FetchOptions): GetBlock
   /** Turns a name into `CID[/path]`. */
   resolveName: NameResolver
   /** CID of `CID[/path]`; what is on the way is fetched. */
-  resolve(path: string, signal: AbortSignal): Promise<CID>
+  resolve(path: string, asker: Asker): Promise<CID>
   /** As `resolve`, with the means to read what lies below. */
-  open(path: string, signal: AbortSignal, options?: Sending): Promise<{ cid: CID; get: GetBlock; signal: AbortSignal }>
+  open(path: string, asker: Asker, options?: Sending): Promise<{ cid: CID; get: GetBlock; signal: AbortSignal }>
   /** As `fetching`, from peers whose multiaddresses are given before all others; they are dialled. */
   fetch(origins: readonly string[], options?: OriginOptions): GetBlock
   listBlocks(signal: AbortSignal): AsyncIterable<Pair>
@@ -171,20 +167,16 @@ export interface Content extends Service, ContentOperations {
 export type Sending = Pick<FetchOptions, 'isForSending'>
 
 export interface ContentOperations {
-  add(entries: AsyncIterable<AddEntry>, options: AddOptions, signal: AbortSignal): AsyncIterable<AddRow>
+  add(entries: AsyncIterable<AddEntry>, options: AddOptions, asker: Asker): AsyncIterable<AddRow>
   /** Bytes of the file at `CID[/path]`. */
-  cat(
-    path: string,
-    options: { offset?: number; length?: number } & Sending,
-    signal: AbortSignal,
-  ): AsyncIterable<Uint8Array>
+  cat(path: string, options: { offset?: number; length?: number } & Sending, asker: Asker): AsyncIterable<Uint8Array>
   /** Every file and directory under `CID[/path]`, parents before children, for `get`. */
-  walk(path: string, signal: AbortSignal, options?: Sending): AsyncIterable<WalkEntry>
+  walk(path: string, asker: Asker, options?: Sending): AsyncIterable<WalkEntry>
   /** A CARv1 of the whole DAG. */
-  car(path: string, signal: AbortSignal, options?: Sending): AsyncIterable<Uint8Array>
-  ls(path: string, signal: AbortSignal): AsyncIterable<LsRow>
+  car(path: string, asker: Asker, options?: Sending): AsyncIterable<Uint8Array>
+  ls(path: string, asker: Asker): AsyncIterable<LsRow>
   /** With `shallow` only the root block is read, and its links count with the sizes that it states. */
-  stat(path: string, signal: AbortSignal, options?: { shallow?: boolean }): Promise<StatDocument>
+  stat(path: string, asker: Asker, options?: { shallow?: boolean }): Promise<StatDocument>
 }
 
 export interface AddEntry extends FileAttributes {

@@ -1,6 +1,7 @@
 import { CID } from 'multiformats/cid'
 import { isMemoryPin, pinOf } from '../../../consensus/cell-state/index.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { claimDocumentOf, claimsOn, isEpochPin, namesOn, splitFileName, type PinDocument } from '../pins/index.ts'
 
 const PAGE = 1000
@@ -22,9 +23,9 @@ interface Described extends Pick<PinDocument, 'name' | 'metadata' | 'fileName' |
 }
 
 /** Yields the pins that this node holds. It needs no quorum, and asks no other node. */
-export async function* heldPins(node: NodeContext, signal: AbortSignal): AsyncGenerator<HeldPin> {
-  const describe = await describerOf(node, signal)
-  for (let after: string | undefined; ; signal.throwIfAborted()) {
+export async function* heldPins(node: NodeContext, asker: Asker): AsyncGenerator<HeldPin> {
+  const describe = await describerOf(node, asker)
+  for (let after: string | undefined; ; asker.signal.throwIfAborted()) {
     const page = await node.content.local.list({ limit: PAGE, ...(after !== undefined && { after }) })
     for (const { cid } of page) yield { cid: CID.parse(cid), holders: holdersOf(describe(cid)) }
     if (page.length < PAGE) return
@@ -32,7 +33,7 @@ export async function* heldPins(node: NodeContext, signal: AbortSignal): AsyncGe
   }
 }
 
-async function describerOf({ cellState, operations }: NodeContext, signal: AbortSignal) {
+async function describerOf({ cellState, operations }: NodeContext, asker: Asker) {
   if (cellState !== undefined) {
     return (cid: string): Described | undefined => {
       const pin = pinOf(cellState.tree, cid)
@@ -46,7 +47,7 @@ async function describerOf({ cellState, operations }: NodeContext, signal: Abort
   }
   const own = new Map<string, Described>()
   for (let after: string | null | undefined; after !== null;) {
-    const page = await operations.pins.list({ local: true }, { limit: PAGE, ...(after && { after }) }, signal)
+    const page = await operations.pins.list({ local: true }, { limit: PAGE, ...(after && { after }) }, asker)
     for (const pin of page.pins) own.set(pin.cid, pin)
     after = page.next
   }

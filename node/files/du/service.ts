@@ -2,7 +2,8 @@ import { CID } from 'multiformats/cid'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { serve, type Call } from '../../base/http/serve.ts'
+import type { Asker } from '../../base/http/caller.ts'
+import { serve } from '../../base/http/serve.ts'
 import { readsOf, showNameHistory, type HistoryPage } from '../pins/index.ts'
 import { heldPins, keyOfHolder, type HeldPin, type Holder } from './held.ts'
 import { showUsage, type UsageEntry, type UsageRow } from './routes.ts'
@@ -18,22 +19,20 @@ interface Group extends Holder, Pick<UsageEntry, 'number' | 'time'> {
   pins: HeldPin[]
 }
 
-type Asking = Pick<Call<unknown>, 'caller' | 'signal'>
-
 export function create(node: NodeContext): RunningFeature {
   return {
     handlers: [
-      serve(showUsage, ({ params: { path, limit }, caller, signal }) =>
-        path === undefined ? usageOfStore(node, limit, signal) : usageOf(node, path, limit, { caller, signal }),
+      serve(showUsage, ({ params: { path, limit }, asker }) =>
+        path === undefined ? usageOfStore(node, limit, asker) : usageOf(node, path, limit, asker),
       ),
     ],
   }
 }
 
-async function* usageOfStore(node: NodeContext, limit: number, signal: AbortSignal): AsyncGenerator<UsageRow> {
+async function* usageOfStore(node: NodeContext, limit: number, asker: Asker): AsyncGenerator<UsageRow> {
   const { pinning, pinned, failed } = (await node.content.local.stat()).pins
   const largest = new Largest(limit)
-  for await (const pins of measureAll(node, groupsOfStore(node, signal), largest, signal))
+  for await (const pins of measureAll(node, groupsOfStore(node, asker), largest, asker.signal))
     yield { type: 'progress', pins, totalPins: Math.max(pins, pinning + pinned + failed) }
   const { usedBytes, uses } = await node.content.repo.stat()
   const { pinBytes, epochBytes, unpinnedBytes } = uses!
@@ -45,9 +44,9 @@ async function* usageOfStore(node: NodeContext, limit: number, signal: AbortSign
   yield { type: 'total', bytes: usedBytes, sharedBytes, unpinnedBytes }
 }
 
-async function* groupsOfStore(node: NodeContext, signal: AbortSignal): AsyncGenerator<Group> {
+async function* groupsOfStore(node: NodeContext, asker: Asker): AsyncGenerator<Group> {
   const groups = new Map<string, Group>()
-  for await (const pin of heldPins(node, signal))
+  for await (const pin of heldPins(node, asker))
     for (const holder of pin.holders) {
       const key = keyOfHolder(holder)
       if (holder.kind === 'pin') yield { ...holder, pins: [pin] }
@@ -57,10 +56,10 @@ async function* groupsOfStore(node: NodeContext, signal: AbortSignal): AsyncGene
   yield* groups.values()
 }
 
-async function* usageOf(node: NodeContext, path: string, limit: number, call: Asking): AsyncGenerator<UsageRow> {
-  const { signal } = call
-  const whole = (await groupNamed(node, path, signal)) ?? (await groupOfPin(node, path, signal))
-  const parts = await partsOf(node, whole, call)
+async function* usageOf(node: NodeContext, path: string, limit: number, asker: Asker): AsyncGenerator<UsageRow> {
+  const { signal } = asker
+  const whole = (await groupNamed(node, path, asker)) ?? (await groupOfPin(node, path, asker))
+  const parts = await partsOf(node, whole, asker)
   const largest = new Largest(limit)
   for await (const pins of measureAll(node, parts, largest, signal))
     yield { type: 'progress', pins, totalPins: parts.length }
@@ -70,8 +69,8 @@ async function* usageOf(node: NodeContext, path: string, limit: number, call: As
 }
 
 /** Splits a name into the versions that this node holds, and anything else into its pins. */
-async function partsOf(node: NodeContext, { kind, name, pins }: Group, call: Asking): Promise<Group[]> {
-  const versions = Map.groupBy(kind === 'name' ? await versionsOf(node, name, call) : [], ({ cid }) => cid)
+async function partsOf(node: NodeContext, { kind, name, pins }: Group, asker: Asker): Promise<Group[]> {
+  const versions = Map.groupBy(kind === 'name' ? await versionsOf(node, name, asker) : [], ({ cid }) => cid)
   return pins.flatMap((pin): Group[] => {
     const same = versions.get(`${pin.cid}`)
     if (same === undefined) return [{ kind: 'pin', name, pins: [pin] }]
@@ -88,14 +87,14 @@ async function partsOf(node: NodeContext, { kind, name, pins }: Group, call: Ask
 }
 
 /** A followed name, or one whose cell is away, has no history here. Its pins are then listed without numbers. */
-async function versionsOf({ api }: NodeContext, name: string, call: Asking): Promise<HistoryPage['versions']> {
+async function versionsOf({ api }: NodeContext, name: string, asker: Asker): Promise<HistoryPage['versions']> {
   const versions: HistoryPage['versions'] = []
   try {
     for (let before: number | null | undefined; before !== null;) {
       const { document } = await api.call(
         showNameHistory,
         { name, limit: 1000, stale: true, ...(before && { before }) },
-        call,
+        asker,
       )
       versions.push(...document.versions)
       before = document.next
@@ -106,12 +105,12 @@ async function versionsOf({ api }: NodeContext, name: string, call: Asking): Pro
   return versions
 }
 
-async function groupNamed(node: NodeContext, path: string, signal: AbortSignal): Promise<Group | undefined> {
+async function groupNamed(node: NodeContext, path: string, asker: Asker): Promise<Group | undefined> {
   const text = path.replace(/^@/, '').replace(/\/$/, '').normalize()
   const isMeant = ({ kind, name }: Holder): boolean =>
     name === text || (kind === 'folder' && text.length >= FOLDER_ID_LENGTH && name.startsWith(text))
   const found: { holder: Holder; pin: HeldPin }[] = []
-  for await (const pin of heldPins(node, signal))
+  for await (const pin of heldPins(node, asker))
     for (const holder of pin.holders)
       if (NAMED_KINDS.includes(holder.kind) && isMeant(holder)) found.push({ holder, pin })
   for (const kind of NAMED_KINDS) {
@@ -122,8 +121,8 @@ async function groupNamed(node: NodeContext, path: string, signal: AbortSignal):
 }
 
 /** `pin rm` may leave other claims, so the figure is what the end of the whole pin would free. */
-async function groupOfPin(node: NodeContext, path: string, signal: AbortSignal): Promise<Group> {
-  const { cid, name } = await readsOf(node.operations.pins, true).get(path, signal)
+async function groupOfPin(node: NodeContext, path: string, asker: Asker): Promise<Group> {
+  const { cid, name } = await readsOf(node.operations.pins, true).get(path, asker)
   const holder = { kind: 'pin', name }
   if (await node.content.local.get(CID.parse(cid)))
     return { ...holder, pins: [{ cid: CID.parse(cid), holders: [holder] }] }

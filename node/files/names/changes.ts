@@ -3,9 +3,9 @@ import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { command, suggest } from '../../../protocols/shared/advice.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
-import type { Caller } from '../../base/http/caller.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import { serve, type Handler } from '../../base/http/serve.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { audienceOf } from '../../mesh/shares/index.ts'
 import {
   ClaimEdit,
@@ -32,11 +32,6 @@ import { KIND } from './sharing.ts'
 import { usualName, withoutStep } from './spelling.ts'
 import { authorOf, claimantOf, demandToWrite } from './writers.ts'
 
-interface Asker {
-  caller: Caller
-  signal: AbortSignal
-}
-
 interface Chosen {
   name: string
   at?: string
@@ -48,39 +43,36 @@ export function changing(route: typeof routes, parts: NameParts): Handler[] {
   const { node, inCell, resolver, ipns } = parts
   const { peerId: self } = node.membership.self
   return [
-    serve(route.setName, async ({ params, caller, signal }) => {
+    serve(route.setName, async ({ params, asker }) => {
       const { name } = params
-      const { cid, by, was, wasSet, version, heldBack } = await moveName(inCell(), resolver, params, { caller, signal })
+      const { cid, by, was, wasSet, version, heldBack } = await moveName(inCell(), resolver, params, asker)
       await ipns.onSet(name)
       // Whoever may read the set name hears of this, but may have no right to what was added under it.
       if (was !== cid) node.events.publish('name', { change: 'set', name, cid, was: wasSet ? was : null, by })
       const audience = [...audienceOf(inCell().cell.tree, KIND, name)]
       const about = { ...(heldBack && { heldBack }), ...(audience.length > 0 && { audience }) }
-      return { ...(await described(parts, name, { cid, by, version }, signal)), ...about, was }
+      return { ...(await described(parts, name, { cid, by, version }, asker)), ...about, was }
     }),
-    serve(route.revertName, ({ params, caller, signal }) => revert(route, parts, params, { caller, signal })),
-    serve(route.removeName, ({ params, caller, signal }) => remove(parts, params, { caller, signal })),
-    serve(route.keepVersions, async ({ params, caller, signal }) => {
-      const [{ cell, versions, migration, upkeep }, name] = [
-        inCell(),
-        await wholeName(parts, params.name, { caller, signal }),
-      ]
-      await migration.convert(name, signal)
+    serve(route.revertName, ({ params, asker }) => revert(route, parts, params, asker)),
+    serve(route.removeName, ({ params, asker }) => remove(parts, params, asker)),
+    serve(route.keepVersions, async ({ params, caller, signal, asker }) => {
+      const [{ cell, versions, migration, upkeep }, name] = [inCell(), await wholeName(parts, params.name, asker)]
+      await migration.convert(name, asker)
       await versions.setKeep(name, parseKeep(params.keep) ?? null, () => demandToWrite(caller, cell.tree, name))
       const dropped = await upkeep.settle(name, signal)
       const isWaiting = (nameIn(cell.tree, name)?.dueAt ?? Infinity) <= node.clock.earliest()
-      const entry = entryOf(parts, (await inCell().own.history(name, signal)) ?? inCell().own.refuse(name))
+      const entry = entryOf(parts, (await inCell().own.history(name, asker)) ?? inCell().own.refuse(name))
       return { ...entry, names: authorsOf(node, [entry]), dropped, isWaiting }
     }),
-    serve(route.renameName, ({ params, caller, signal }) => rename(parts, params, { caller, signal })),
-    serve(route.importNames, async ({ params: { rows }, caller, signal }) => {
+    serve(route.renameName, ({ params, asker }) => rename(parts, params, asker)),
+    serve(route.importNames, async ({ params: { rows }, asker }) => {
       const names = inCell()
       await names.cell.read()
       const changes = rows.flatMap(({ name, kind, versions }) =>
         kind === 'added' ? [] : [[name, versions[0]!.cid] as const],
       )
-      await checkFollowers(node, caller, changes, signal)
-      const document = await (await import('./transfer.ts')).importRows(names, rows, signal)
+      await checkFollowers(node, changes, asker)
+      const document = await (await import('./transfer.ts')).importRows(names, rows, asker)
       const refused = new Set(document.refused.map(({ name }) => name))
       for (const [name, cid] of changes)
         if (!refused.has(name)) node.events.publish('name', { change: 'set', name, cid, by: self })
@@ -94,9 +86,9 @@ async function described(
   parts: NameParts,
   name: string,
   made: { cid: string; by: string; version?: VersionOutcome | undefined },
-  signal: AbortSignal,
+  asker: Asker,
 ) {
-  const history = await parts.inCell().own.history(name, signal)
+  const history = await parts.inCell().own.history(name, asker)
   const listed = history?.versions(made.version?.number).find(({ cid }) => cid === made.cid) ?? {
     ...made,
     time: parts.node.clock.now(),
@@ -109,13 +101,14 @@ async function described(
 async function meant(
   { node, inCell, proofs, resolver }: NameParts,
   text: string,
-  { caller, signal }: Asker,
+  asker: Asker,
 ): Promise<{ history: History; back: number }> {
+  const { caller } = asker
   const { cell, own } = inCell()
   await cell.read()
   for (const spelt of new Set([plainName(text), text].map(usualName)))
     for (const { name, back } of [{ name: spelt, back: 0 }, withoutStep(spelt)]) {
-      const history = await own.history(name, signal)
+      const history = await own.history(name, asker)
       if (history === undefined) continue
       if (mayRead(caller, 'added', name) || caller.refusal?.('pin.write') === undefined) return { history, back }
       if (history.kind === 'added') continue
@@ -152,7 +145,7 @@ async function revert(route: typeof routes, parts: NameParts, { name: text, at }
   const { cid, number, bytes, files } = choose(history, { at, back: back > 0 || at !== undefined ? back : 1 })
   if (kind === 'set') refuseUnread(cell.tree, name, cid, number)
   if (kind === 'set') return (await node.api.call(route.setName, { name, cid, was, allowEmpty: true }, asker)).document
-  await migration.convert(name, signal)
+  await migration.convert(name, asker)
   const { min, max } = newestOf(cell.tree, name)?.terms ?? {}
   const [by, terms] = [authorOf(caller, node.membership.self.peerId), termsOf({ mode: 'recursive', min, max })]
   const vet = (): void => {
@@ -171,11 +164,11 @@ async function revert(route: typeof routes, parts: NameParts, { name: text, at }
     vet,
   })
   await upkeep.settle(name, signal).catch(() => 0)
-  return { ...(await described(parts, name, { cid, by, version }, signal)), was }
+  return { ...(await described(parts, name, { cid, by, version }, asker)), was }
 }
 
 async function remove(parts: NameParts, { name: text, was, at }: Chosen & { was?: string }, asker: Asker) {
-  const [{ node, inCell }, { caller, signal }] = [parts, asker]
+  const [{ node, inCell }, { caller }] = [parts, asker]
   const { cell, own } = inCell()
   const { history, back } = await meant(parts, text, asker)
   const [{ name, kind }, newest] = [history, choose(history, { back: 0 })]
@@ -197,12 +190,12 @@ async function remove(parts: NameParts, { name: text, was, at }: Chosen & { was?
           .take(1000)
           .map(({ cid }) => cid),
   )
-  await (chosen ? dropOne(inCell(), history, chosen, vet, signal) : removeAll(inCell(), history, vet, signal))
+  await (chosen ? dropOne(inCell(), history, chosen, vet, asker) : removeAll(inCell(), history, vet, asker))
   const by = authorOf(caller, node.membership.self.peerId)
   if (kind === 'set' && !chosen) node.events.publish('name', { change: 'removed', name, was: newest.cid, by })
   const isOwners = (cid: string): boolean => claimOf(new ClaimEdit(cell.tree).get(cid), OWNER) !== undefined
   const stillPinned = cids.values().filter(isOwners).take(MAX_TOLD).toArray()
-  const now = chosen ? ((await own.history(name, signal))?.versions().next().value?.cid ?? null) : null
+  const now = chosen ? ((await own.history(name, asker))?.versions().next().value?.cid ?? null) : null
   const outcome = { dropped: chosen ? 1 : history.count, now, ...(stillPinned.length > 0 && { stillPinned }) }
   return { ...entry, names: authorsOf(node, [entry]), ...outcome }
 }
@@ -211,13 +204,13 @@ async function removeAll(
   { node, cell, versions, migration }: CellNames,
   history: History,
   vet: () => void,
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<void> {
   const { name, kind } = history
   const hasOnlyValues = nameIn(cell.tree, name) === undefined && !(await migration.isPossible())
   if (kind === 'set' && (isModel(cell.tree, name) || hasOnlyValues))
     return removeValues({ cell, self: node.membership.self.peerId }, name, choose(history, { back: 0 }).cid)
-  await migration.convert(name, signal)
+  await migration.convert(name, asker)
   await versions.remove(name, vet)
 }
 
@@ -226,12 +219,12 @@ async function dropOne(
   history: History,
   { number, cid }: Listed,
   vet: () => void,
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<void> {
   const { name, kind } = history
   if (kind === 'set' && number === choose(history, { back: 0 }).number)
     throw isNewest(name, `version ${number} was not dropped, because it`)
-  await migration.convert(name, signal)
+  await migration.convert(name, asker)
   const isThere = (): boolean => versionIn(cell.tree, name, number!)?.cid === cid
   if (!isThere())
     throw new CodedError(
@@ -246,7 +239,7 @@ async function dropOne(
 
 /** The new name gets every version before the old one loses any. */
 async function rename(parts: NameParts, params: { name: string; to: string }, asker: Asker) {
-  const [{ node, inCell }, { caller, signal }] = [parts, asker]
+  const [{ node, inCell }, { caller }] = [parts, asker]
   const { cell, versions, migration, own } = inCell()
   const [name, to] = [await wholeName(parts, params.name, asker), usualName(params.to)]
   if (to.trim() === '')
@@ -255,7 +248,7 @@ async function rename(parts: NameParts, params: { name: string; to: string }, as
     throw new CodedError('E_INVALID_INPUT', `${name} is a set name, on which others rely, so it cannot be renamed`, {
       hint: `\`kairos name set NEW @${name}\` gives its newest version a second name`,
     })
-  await Promise.all([name, to].map((one) => migration.convert(one, signal)))
+  await Promise.all([name, to].map((one) => migration.convert(one, asker)))
   demandToWrite(caller, cell.tree, name)
   const all = [...versionsOf(cell.tree, name)].reverse()
   // An interrupted rename has left the first versions under the new name, or the last ones under the old name.
@@ -282,6 +275,6 @@ async function rename(parts: NameParts, params: { name: string; to: string }, as
     if (isSetName(cell.tree, name) || (newestOf(cell.tree, name)?.number ?? 0) > all.at(-1)!.number)
       throw nameChanged(inCell(), name)
   })
-  const entry = entryOf(parts, (await own.history(to, signal)) ?? own.refuse(to))
+  const entry = entryOf(parts, (await own.history(to, asker)) ?? own.refuse(to))
   return { ...entry, names: authorsOf(node, [entry]) }
 }

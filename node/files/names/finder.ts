@@ -1,6 +1,6 @@
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { Caller } from '../../base/http/caller.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { callCell } from '../../mesh/calls/index.ts'
 import { isCellAway, readsOf, untilUpdated, type PinDocument, type PinReads, type Resolved } from '../pins/index.ts'
 import { choose, demandAsSpelt, demandToRead, historyOf, mayRead, visibleTo, type History } from './history.ts'
@@ -16,15 +16,11 @@ const BEGINNING = /^ba[a-z2-7]{8,238}$/
 const MAX_LABEL_CHARS = 255
 const MAX_NAMED = 3
 
-export interface Question {
+export interface Question extends Asker {
   text: string
   at?: string | undefined
-  /** No other node is asked whether the answer is current. */
-  stale?: boolean | undefined
   /** Without a quorum, an added name is answered as this node knows it. */
   mayBeOld?: boolean | undefined
-  caller: Caller
-  signal: AbortSignal
 }
 
 type HistoryOf = (name: string) => Promise<History | undefined>
@@ -53,17 +49,17 @@ export class Finder {
   async withoutState(
     name: string,
     reads: Pick<PinReads, 'list'>,
-    signal: AbortSignal,
+    asker: Asker,
     asksProof: boolean,
   ): Promise<History | undefined> {
-    const values = asksProof ? await this.#proofs.find(this.#node.membership.self.cell, name, signal) : undefined
+    const values = asksProof ? await this.#proofs.find(this.#node.membership.self.cell, name, asker) : undefined
     if (values !== undefined)
       return historyOf(
         name,
         'set',
         values.map(([cid, by, time]) => ({ cid, by, time })),
       )
-    const notes = (await notesOf(reads, name, signal)).map(({ cid, by, time }, at) => ({
+    const notes = (await notesOf(reads, name, asker)).map(({ cid, by, time }, at) => ({
       cid,
       by,
       time,
@@ -73,17 +69,17 @@ export class Finder {
   }
 
   async #inCell(question: Question, own: OwnNames): Promise<Resolved | undefined> {
-    const { text, stale, signal } = question
+    const { text, stale } = question
     const cell = this.#node.cellState!
     const isSet = isExplicit(text) && isSetName(cell.tree, readingsOf(text)[0]?.name ?? '')
     // The name of another cell comes with a proof, whatever this node has missed of its own cell.
-    const isSure = stale === true || (!isSet && this.#isOfCell(text))
+    const isSure = stale || (!isSet && this.#isOfCell(text))
     const confirm = (): Promise<void> | undefined =>
       isSet ? cell.requireCurrent() : cell.read().catch(() => cell.requireCurrent())
     const doubt = isSure ? undefined : await confirm()?.catch((error: unknown) => error)
     const found = await this.#search(
       question,
-      (name) => own.history(name, signal),
+      (name) => own.history(name, question),
       readsOf(this.#node.operations.pins, true),
     )
     return doubt === undefined ? found : unsure(question, found, doubt, 'this node has no quorum')
@@ -92,9 +88,11 @@ export class Finder {
   async #throughCell(question: Question): Promise<Resolved | undefined> {
     const { text, at, stale, mayBeOld, caller, signal } = question
     const { pins } = this.#node.operations
-    const own: Pick<PinReads, 'list'> = { list: (filter, page) => pins.list({ ...filter, local: true }, page, signal) }
+    const own: Pick<PinReads, 'list'> = {
+      list: (filter, page) => pins.list({ ...filter, local: true }, page, question),
+    }
     const ask = async (): Promise<Resolved | undefined> => {
-      const params = { text, ...(at !== undefined && { at }), stale: stale === true, mayBeOld: mayBeOld === true }
+      const params = { text, ...(at !== undefined && { at }), stale, mayBeOld: mayBeOld === true }
       const found = await callCell(
         this.#node,
         findName,
@@ -123,7 +121,7 @@ export class Finder {
   }
 
   #byNotes(question: Question, reads: Pick<PinReads, 'list'>, asksProof = false): Promise<Resolved | undefined> {
-    return this.#search(question, (name) => this.withoutState(name, reads, question.signal, asksProof), reads)
+    return this.#search(question, (name) => this.withoutState(name, reads, question, asksProof), reads)
   }
 
   #isOfCell(text: string): boolean {
@@ -132,12 +130,12 @@ export class Finder {
   }
 
   async #search(question: Question, find: HistoryOf, reads: Pick<PinReads, 'list'>): Promise<Resolved | undefined> {
-    const { text, at, caller, signal } = question
+    const { text, at, caller } = question
     const [first, ...below] = segmentsOf(text)
     const seesPins = mayRead(caller, 'pin', '')
     const page = { limit: MAX_NAMED, order: 'cid', after: first } as const
     const begun =
-      seesPins && !isExplicit(text) && BEGINNING.test(first) ? (await reads.list({}, page, signal)).pins : []
+      seesPins && !isExplicit(text) && BEGINNING.test(first) ? (await reads.list({}, page, question)).pins : []
     const whole = onlyOne(
       begun.filter(({ cid }) => cid.startsWith(first)),
       `begin with ${first}`,
@@ -160,7 +158,7 @@ export class Finder {
         ...(number !== undefined && { number }),
       }
     }
-    return seesPins && !this.#isOfCell(text) ? labelled(text, reads, signal) : undefined
+    return seesPins && !this.#isOfCell(text) ? labelled(text, reads, question) : undefined
   }
 
   /** Content that waits for the cell is the newest version of its name on the node that has added it. */
@@ -195,7 +193,7 @@ function unsure({ text, mayBeOld }: Question, found: Resolved | undefined, cause
 export async function labelled(
   text: string,
   reads: Pick<PinReads, 'list'>,
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<Resolved | undefined> {
   const [first = '', ...below] = text.split('/')
   for (const [label, path] of new Map<string, string[]>([
@@ -204,7 +202,7 @@ export async function labelled(
   ])) {
     // Most pins have no label: an empty variable of a script must mean none of them.
     if (label.trim() === '' || label.length > MAX_LABEL_CHARS) continue
-    const { pins } = await reads.list({ name: label }, { limit: 100, order: 'name' }, signal)
+    const { pins } = await reads.list({ name: label }, { limit: 100, order: 'name' }, asker)
     const isHosted = ({ claims }: PinDocument): boolean =>
       label.startsWith('@') && claims?.some(({ kind }) => kind === 'host') === true
     const cid = onlyOne(

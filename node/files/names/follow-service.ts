@@ -5,7 +5,7 @@ import { hasLeftMesh } from '../../mesh/membership/index.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { Caller } from '../../base/http/caller.ts'
+import { ownWork, type Asker, type Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve, type Call, type Handler } from '../../base/http/serve.ts'
@@ -43,7 +43,7 @@ import type { Resolver } from './resolver.ts'
 import type * as routes from './routes.ts'
 
 /** Turns an added name into a set one, because something is about to rely on it. @throws {CodedError} E_NAME_UNKNOWN */
-export type MakeSet = (name: string, asker: { caller: Caller; signal: AbortSignal }) => Promise<void>
+export type MakeSet = (name: string, asker: Asker) => Promise<void>
 
 /** Whether the name belongs to another cell or to an IPNS key, whose owner could make it point to private content. */
 export function isForeignName(tree: Tree, name: string): boolean {
@@ -70,7 +70,7 @@ export function createFollowing(
       cell: cellState,
       self: membership.self.peerId,
       pins,
-      newest: (name, signal) => resolver.newest(name, signal),
+      newest: (name, signal) => resolver.newest(name, ownWork(signal)),
       gate,
       mayLeave: async (name, held) => !isAwaited(cellState.tree, name, held, (one) => hasLeftMesh(node, one)),
       log: node.log.forComponent('kairos:names'),
@@ -128,7 +128,7 @@ async function follow(
     ipns,
     makeSet,
   }: { node: NodeContext; cell: CellState; resolver: Resolver; ipns: IpnsNames; makeSet: MakeSet },
-  { params: { name: asked, pin: wanted, ...given }, caller, signal }: Call<ParamsOf<typeof routes.followName>>,
+  { params: { name: asked, pin: wanted, ...given }, caller, signal, asker }: Call<ParamsOf<typeof routes.followName>>,
 ) {
   const { peerId: self } = node.membership.self
   const marks = marksAskedBy(caller, given)
@@ -137,10 +137,10 @@ async function follow(
   const name = resolver.called(asked)
   if (marks.outside === true) {
     ;(await node.load(outsideIpfs)).requireSources()
-    await ipns.fetchOutside(asked, signal)
+    await ipns.fetchOutside(asked, asker)
   }
-  if (!name.includes('/')) await makeSet(name, { caller, signal })
-  const { cid } = (await resolver.history(asked, { limit: 1 }, { caller, signal })).versions[0]!
+  if (!name.includes('/')) await makeSet(name, asker)
+  const { cid } = (await resolver.history(asked, { limit: 1 }, asker)).versions[0]!
   const key = `@${name}`
   await dropEndedMarks(cell, key)
   const held = follows.get(cell.tree, name)?.held
@@ -157,7 +157,7 @@ async function follow(
   if ((marks.public ?? wasWhole) && marks.outside !== true && marks.confirmPublic !== true && !isForeign) {
     // The version that the name still holds becomes public too.
     for (const version of new Set([cid, wasWhole ? cid : (held ?? cid)])) {
-      if (!wasWhole) await requireMayGive(node, version, signal, { act: 'publishing', path: key })
+      if (!wasWhole) await requireMayGive(node, version, asker, { act: 'publishing', path: key })
       await requirePublishable(node, version, signal)
     }
   }
@@ -167,8 +167,8 @@ async function follow(
   // The node that fetches from outside should hold a copy, since it has the blocks anyway.
   const holder = marks.outside === true && pinOf(cell.tree, cid) === undefined && { allocations: [self] }
   const claim = { ...holder, ...options, follows: name, publishes: true, marksPublic: marks.public === true }
-  if (isForeign) await node.content.guardOf(signal)?.noteForeign(name, signal)
-  const pin = await node.operations.pins.add(cid, claim, signal)
+  if (isForeign) await node.content.guardOf(asker)?.noteForeign(name, signal)
+  const pin = await node.operations.pins.add(cid, claim, asker)
   await setMarks({ cell, self }, key, { ...marks, isForeign })
   if (marks.confirmPublic === true) await liftLimit(cell, cid)
   return markedPin(node, pin)

@@ -5,6 +5,7 @@ import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { PeriodicTask } from '../../base/host/scheduler.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import {
   type ClaimEdit,
   editClaims,
@@ -107,14 +108,18 @@ export class Follower {
     if (cid === held && next === null) return
     // A gateway may serve the next version already, and must not go back when the name has moved on again.
     const isOvertaken = next !== null && cid !== next && cid !== held && publicRootOf(cell.tree, next) !== undefined
-    if (isOvertaken && gate?.mayMove(name, held, next) && isHeld(await pins.status(next, { local: false }, signal)))
+    if (
+      isOvertaken &&
+      gate?.mayMove(name, held, next) &&
+      isHeld(await pins.status(next, { local: false }, ownWork(signal)))
+    )
       return change((edit) => {
         edit.moveTo(name, next)
         edit.aimAt(name, cid)
       })
     const wasPinned = pinOf(cell.tree, cid) !== undefined
     if (cid !== next || !wasPinned) await change((edit) => edit.aimAt(name, cid))
-    const isComplete = cid !== held && wasPinned && isHeld(await pins.status(cid, { local: false }, signal))
+    const isComplete = cid !== held && wasPinned && isHeld(await pins.status(cid, { local: false }, ownWork(signal)))
     if (isComplete && gate?.mayMove(name, held, cid) !== false && (await mayLeave?.(name, held, cid)) !== false)
       await change((edit) => edit.moveTo(name, cid))
   }

@@ -36,12 +36,12 @@ export function reading(route: typeof routes, parts: NameParts): Handler[] {
   const { node, inCell, proofs, resolver, ipns } = parts
   return [
     listing(route, parts),
-    serve(route.resolveName, ({ params: { path: text, ...how }, caller, signal }) =>
-      resolver.resolve({ text, ...how, caller, signal }),
+    serve(route.resolveName, ({ params: { path: text, ...how }, asker }) =>
+      resolver.resolve({ text, ...how, ...asker }),
     ),
     serve(route.getName, async (call) => {
       const { name, ...how } = call.params
-      const { versions, next: _next, ...about } = await resolver.history(name, { ...how, limit: 1 }, call)
+      const { versions, next: _next, ...about } = await resolver.history(name, { ...how, limit: 1 }, call.asker)
       return {
         ...about,
         ...versions[0]!,
@@ -51,7 +51,7 @@ export function reading(route: typeof routes, parts: NameParts): Handler[] {
     }),
     serve(route.showNameHistory, async (call) => {
       const { name, ...paging } = call.params
-      const page = await resolver.history(name, paging, call)
+      const page = await resolver.history(name, paging, call.asker)
       return { ...page, names: authorsOf(node, page.versions) }
     }),
     serve(route.proveName, async function* ({ params: { name, from }, signal }) {
@@ -76,11 +76,11 @@ async function listReceivedFiles(node: NodeContext, caller: Caller, signal: Abor
 
 function listing(route: typeof routes, parts: NameParts): Handler {
   const { node, inCell } = parts
-  return serve(route.listNames, async ({ params, caller, signal }) => {
+  return serve(route.listNames, async ({ params, caller, signal, asker }) => {
     const { cell, own } = inCell()
     if (params.stale !== true) await cell.read()
     const start = params.start && usualName(params.start)
-    const { found, next } = await own.page({ ...params, start }, (kind, name) => mayRead(caller, kind, name), signal)
+    const { found, next } = await own.page({ ...params, start }, (kind, name) => mayRead(caller, kind, name), asker)
     const listed = found.map((history) => entryOf(parts, visibleTo(caller, history)))
     const isMarked = params.copies && mayAccess(caller, 'pin.read', ALL_RESOURCES)
     const marked = isMarked ? listed.map((row) => markedPin(node, row)) : listed

@@ -2,6 +2,7 @@ import { CodedError, suggestName } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { editDistance } from '../../base/config/keys.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { agreedNames } from '../pins/index.ts'
 import type { History, Listed } from './history.ts'
 import type { Migration } from './migration/migration.ts'
@@ -39,8 +40,8 @@ export class OwnNames {
     )
   }
 
-  async history(name: string, signal: AbortSignal): Promise<History | undefined> {
-    return this.#historyOf(name, isSetName(this.#cell.tree, name) ? [] : await this.#migration.notesFor(name, signal))
+  async history(name: string, asker: Asker): Promise<History | undefined> {
+    return this.#historyOf(name, isSetName(this.#cell.tree, name) ? [] : await this.#migration.notesFor(name, asker))
   }
 
   /** What the migration has yet to convert is listed with the numbers that it will get. */
@@ -66,9 +67,9 @@ export class OwnNames {
   async page(
     { start = '', after, limit }: { start?: string | undefined; after?: string | undefined; limit: number },
     isVisible: (kind: History['kind'], name: string) => boolean,
-    signal: AbortSignal,
+    asker: Asker,
   ): Promise<{ found: History[]; next: string | null }> {
-    const notes = await this.#migration.allNotes(signal)
+    const notes = await this.#migration.allNotes(asker)
     const [{ tree }, afterId] = [this.#cell, after === undefined ? '' : idOf(after)]
     const sources = [
       namesIn(tree, start, after).map(({ name }) => name),

@@ -3,8 +3,7 @@ import { askedOf, pinOf } from '../../../consensus/cell-state/index.ts'
 import { command, suggest, type Advice } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { counted, humanSize } from '../../base/cli/text.ts'
-import { callerOf } from '../../base/http/call-signals.ts'
-import type { Caller } from '../../base/http/caller.ts'
+import type { Asker, Caller } from '../../base/http/caller.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
 import { isInline } from '../content/index.ts'
 import {
@@ -93,13 +92,13 @@ export class VersionsOfPins implements PinVersions {
     cid: string,
     added: Addition & { name: string },
     request: PinRequest,
-    signal: AbortSignal,
+    asker: Asker,
   ): Promise<VersionOutcome | undefined> {
     const { node, cell, versions, migration, upkeep } = this.#names
-    const [name, caller] = [usualName(added.name), callerOf(signal)]
+    const [name, caller] = [usualName(added.name), asker.caller]
     const [claimant, by] = [claimantOf(caller), authorOf(caller, node.membership.self.peerId)]
     const isLabel =
-      claimant !== undefined && nameIn(cell.tree, name) === undefined && (await this.#isLabel(name, cid, signal))
+      claimant !== undefined && nameIn(cell.tree, name) === undefined && (await this.#isLabel(name, cid, asker))
     const vet = (): void => {
       const setName = setNameMeant(cell.tree, name)
       if (setName === name || (setName !== undefined && nameIn(cell.tree, name) === undefined)) {
@@ -117,14 +116,14 @@ export class VersionsOfPins implements PinVersions {
       if (isLabel || isOthers(cell.tree, name, claimant)) throw new Left({ name, isNew: false, left: 'others' })
     }
     try {
-      await migration.convert(name, signal)
+      await migration.convert(name, asker)
       const description = descriptionFor(this.#names, caller, cid, request, claimant === undefined)
       const terms = termsFor(cid, request)
       const hidesSource = !mayRead(caller, 'added', name)
       const outcome = await versions.add({ ...added, name, cid, by, claimant, terms, description, hidesSource, vet })
       await this.#noteDeadline(outcome, terms?.expires)
       // The leader drops what has to wait for the copies of the new version.
-      const dropped = await upkeep.settle(name, signal).catch(() => 0)
+      const dropped = await upkeep.settle(name, asker.signal).catch(() => 0)
       const setName = setNameMeant(cell.tree, name)
       return {
         ...outcome,
@@ -136,8 +135,8 @@ export class VersionsOfPins implements PinVersions {
     }
   }
 
-  async #isLabel(name: string, cid: string, signal: AbortSignal): Promise<boolean> {
-    const { pins } = await this.#names.node.operations.pins.list({ name }, { limit: 2, order: 'name' }, signal)
+  async #isLabel(name: string, cid: string, asker: Asker): Promise<boolean> {
+    const { pins } = await this.#names.node.operations.pins.list({ name }, { limit: 2, order: 'name' }, asker)
     return pins.some((pin) => pin.name === name && pin.cid !== cid)
   }
 
@@ -152,17 +151,17 @@ export class VersionsOfPins implements PinVersions {
       })
   }
 
-  async drop(cid: string, { name: meant, allClaims }: PinRemoval, signal: AbortSignal) {
+  async drop(cid: string, { name: meant, allClaims }: PinRemoval, asker: Asker) {
     const { cell, versions, migration } = this.#names
-    const claimant = claimantOf(callerOf(signal))
-    await migration.convertPin(cid, signal).catch(orOutdated)
+    const claimant = claimantOf(asker.caller)
+    await migration.convertPin(cid, asker).catch(orOutdated)
     const isAll = allClaims === true && claimant === undefined
     const isMeant = (name: string): boolean => isAll || (!isSetName(cell.tree, name) && name === (meant ?? name))
     const current = isAll
       ? namesOn(cell.tree, cid, 'set').find(({ name }) => newestOfSet(cell.tree, name) === cid)
       : undefined
     if (current !== undefined) throw isNewest(current.name, `${cid} stays pinned, because it`)
-    for (const { name } of isAll ? namesOn(cell.tree, cid, 'set') : []) demand(callerOf(signal), 'name.set', name)
+    for (const { name } of isAll ? namesOn(cell.tree, cid, 'set') : []) demand(asker.caller, 'name.set', name)
     const claims = versionClaimsOn(cell.tree, cid).filter(
       (one) => isMeant(one.name) && (claimant ?? one.claimant) === one.claimant,
     )
@@ -177,8 +176,8 @@ export class VersionsOfPins implements PinVersions {
     return told
   }
 
-  async extend(cid: string, request: PinRequest, signal: AbortSignal): Promise<void> {
-    const [{ cell, versions }, caller] = [this.#names, callerOf(signal)]
+  async extend(cid: string, request: PinRequest, asker: Asker): Promise<void> {
+    const [{ cell, versions }, caller] = [this.#names, asker.caller]
     const [claimant, lifts] = [claimantOf(caller), request.expires === null]
     if (
       (request.min ?? request.max) === undefined &&
@@ -195,19 +194,19 @@ export class VersionsOfPins implements PinVersions {
       )
   }
 
-  async rename(cid: string, given: readonly string[], signal: AbortSignal): Promise<boolean> {
+  async rename(cid: string, given: readonly string[], asker: Asker): Promise<boolean> {
     const { cell, migration } = this.#names
     if (!(await migration.isPossible())) return false
     await cell.read()
-    await migration.convertPin(cid, signal)
+    await migration.convertPin(cid, asker)
     const [names, known] = [new Set(given.map(usualName)), new Set(namesOn(cell.tree, cid).map(({ name }) => name))]
     const { min, max } = pinOf(cell.tree, cid)?.asked ?? {}
     const request = JSON.parse(JSON.stringify({ min, max, expires: pinOf(cell.tree, cid)?.expires })) as PinRequest
     // The caller knows only the names that the pin's document shows, and must not drop the others by leaving them out.
     const pin = pinOf(cell.tree, cid)
     const shown = new Set(Object.keys((pin && namesOfPin(cell.tree, pin).added) ?? {}))
-    for (const name of names.difference(known)) await this.add(cid, { name }, request, signal)
-    for (const name of shown.difference(names)) await this.drop(cid, { name }, signal)
+    for (const name of names.difference(known)) await this.add(cid, { name }, request, asker)
+    for (const name of shown.difference(names)) await this.drop(cid, { name }, asker)
     return true
   }
 

@@ -14,7 +14,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { READERS } from '../../base/host/query-topic.ts'
-import { acceptsStale } from '../../base/http/call-signals.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { CURRENT_MS, startStopwatch } from '../../mesh/cell/index.ts'
 import type { AttestedStates } from './attested-states.ts'
 import { type Values } from './commands.ts'
@@ -99,8 +99,8 @@ export class NameProofs {
   }
 
   /** @returns undefined where the cell shows this node no such name @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN */
-  async find(cell: string, name: string, signal: AbortSignal): Promise<Values | undefined> {
-    const [key, current, floor] = [`${cell}/${name}`, !acceptsStale(signal), this.#reader.known(cell)]
+  async find(cell: string, name: string, { signal, stale }: Asker): Promise<Values | undefined> {
+    const [key, current, floor] = [`${cell}/${name}`, !stale, this.#reader.known(cell)]
     this.#requireRole('names')
     const recent = (version: CellVersion | undefined): Proved | undefined => {
       const known = this.#proved.get(key)
@@ -121,6 +121,7 @@ export class NameProofs {
         (await this.#reader.read({
           cell,
           signal,
+          stale,
           prove: async (peer, version) => recent(version) ?? prove(peer, version),
           failure: (why) => unproven(cell, why),
         }))

@@ -1,7 +1,7 @@
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf, suggestName } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { Caller } from '../../base/http/caller.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { callCell } from '../../mesh/calls/index.ts'
 import { isOutOfMesh } from '../../mesh/cell/index.ts'
 import { hasLeftMesh } from '../../mesh/membership/index.ts'
@@ -40,7 +40,6 @@ type Paging = {
   stale?: boolean | undefined
   copies?: boolean | undefined
 } & Partial<Choice>
-type Asker = { caller: Caller; signal: AbortSignal }
 
 /** What names stand for: those of this node's cell, `@CELL/NAME` of any other, and `/ipns/KEY`. */
 export class Resolver {
@@ -93,11 +92,11 @@ export class Resolver {
   }
 
   /** The CID that a set name stands for, as it is known here or proved by its cell or key; undefined for none. */
-  async newest(text: string, signal: AbortSignal): Promise<string | undefined> {
-    if (ipnsPath(text) !== undefined) return this.#ipns.cid(text, signal)
+  async newest(text: string, asker: Asker): Promise<string | undefined> {
+    if (ipnsPath(text) !== undefined) return this.#ipns.cid(text, asker)
     const [cell, name] = this.parts(text)
     if (cell === this.#cell) return newestOfSet(this.#node.cellState!.tree, name)
-    return (await this.#proofs.find(cell, name, signal))?.[0][0]
+    return (await this.#proofs.find(cell, name, asker))?.[0][0]
   }
 
   /**
@@ -136,7 +135,7 @@ export class Resolver {
     demandToRead(caller, 'foreign', `${cell}/${name}`)
     try {
       const choice = back > 0 || at !== undefined ? { back, at } : undefined
-      const [{ cid, number }] = (await this.#ofOtherCell(cell, name, choice && { limit: 1, ...choice }, signal))
+      const [{ cid, number }] = (await this.#ofOtherCell(cell, name, choice && { limit: 1, ...choice }, question))
         .versions as [HistoryPage['versions'][0]]
       return {
         path: [cid, ...below].join('/'),
@@ -146,10 +145,10 @@ export class Resolver {
       }
     } catch (error) {
       if (back > 0 || at !== undefined) throw error
-      const isLastKnown = question.stale === true && codeOf(error) === 'E_NAME_UNPROVEN'
+      const isLastKnown = question.stale && codeOf(error) === 'E_NAME_UNPROVEN'
       const kept = isLastKnown
-        ? await this.#lastKept(text, signal)
-        : await labelled(text.trim(), this.#node.operations.pins, signal).catch(() => undefined)
+        ? await this.#lastKept(text, question)
+        : await labelled(text.trim(), this.#node.operations.pins, question).catch(() => undefined)
       return kept ?? (await this.#lastOfLeft(question)) ?? Promise.reject(error as Error)
     }
   }
@@ -186,7 +185,7 @@ export class Resolver {
     const [key] = ipnsPath(text) ?? []
     if (key !== undefined) {
       demandToRead(caller, 'foreign', plainName(text))
-      const cid = await this.#ipns.cid(text, asker.signal, { isFresh: true })
+      const cid = await this.#ipns.cid(text, asker, { isFresh: true })
       return pageOf(
         historyOf(plainName(text), 'set', [{ cid, by: keyIn(key).toString(), time: this.#node.clock.now() }]),
         paging,
@@ -208,7 +207,7 @@ export class Resolver {
     demandToRead(caller, isOfOther || !mayRead(caller, 'added', '') ? 'set' : 'added', plainName(text))
     if (cell === this.#cell) return this.#own?.refuse(name) ?? refuseUnknown(cell, name)
     const { name: foreign, back } = withoutStep(name)
-    return this.#ofOtherCell(cell, foreign, { ...paging, ...(back > 0 && { back }) }, asker.signal)
+    return this.#ofOtherCell(cell, foreign, { ...paging, ...(back > 0 && { back }) }, asker)
   }
 
   /** @returns undefined if the cell has no such name, or an added one that the caller may not see */
@@ -227,12 +226,12 @@ export class Resolver {
     }
     if (this.#own !== undefined) {
       if (!stale) await cellState!.read()
-      return shown(await this.#own.history(name, asker.signal))
+      return shown(await this.#own.history(name, asker))
     }
     const { signal } = asker
     const isLight = membership.self.role === 'light'
     const withoutState = async (asksProof: boolean) =>
-      shown(await this.finder.withoutState(name, operations.pins, signal, asksProof))
+      shown(await this.finder.withoutState(name, operations.pins, asker, asksProof))
     if (!isLight) return (await withoutState(false)) ?? withoutState(true)
     const ask = async (): Promise<HistoryPage | undefined> => {
       const page = await callCell(
@@ -251,13 +250,8 @@ export class Resolver {
    *
    * @param paging - undefined asks only for the newest
    */
-  async #ofOtherCell(
-    cell: string,
-    name: string,
-    paging: Paging | undefined,
-    signal: AbortSignal,
-  ): Promise<HistoryPage> {
-    const values = (await this.#proofs.find(cell, name, signal)) ?? refuseUnknown(cell, name)
+  async #ofOtherCell(cell: string, name: string, paging: Paging | undefined, asker: Asker): Promise<HistoryPage> {
+    const values = (await this.#proofs.find(cell, name, asker)) ?? refuseUnknown(cell, name)
     const proved = historyOf(
       `${cell}/${name}`,
       'set',
@@ -268,20 +262,24 @@ export class Resolver {
     const params = JSON.parse(
       JSON.stringify({ name, ...wanted, proved: { cid: values[0][0], time: values[0][2] } }),
     ) as never
-    const told = await untilUpdated(callCell(this.#node, askHistory, params, { cell, signal }), async () => null)
+    const told = await untilUpdated(
+      callCell(this.#node, askHistory, params, { cell, signal: asker.signal }),
+      async () => null,
+    )
     return told !== null && agreesWith(told, pageOf(proved, { limit: 1 }).versions[0]!, paging)
       ? { ...told, name: proved.name }
       : pageOf(proved, paging)
   }
 
   /** Nobody proves a name once its cell or this one has left, but this cell may have kept or followed it. */
-  async #lastOfLeft({ text, stale, caller, signal }: Question): Promise<Resolved | undefined> {
+  async #lastOfLeft(question: Question): Promise<Resolved | undefined> {
+    const { text, stale, caller } = question
     const [cell, name, ...below] = segmentsOf(text)
     const isOutside = this.#proofs.isCell(cell) && isOutOfMesh(this.#node)
     if (!isOutside && !hasLeftMesh(this.#node, cell)) return undefined
     demandToRead(caller, 'foreign', `${cell}/${name}`)
     const held = this.#node.cellState && follows.get(this.#node.cellState.tree, `${cell}/${name}`)?.held
-    const cid = (await this.#lastKept(`@${cell}/${name}`, signal))?.path ?? held
+    const cid = (await this.#lastKept(`@${cell}/${name}`, question))?.path ?? held
     const who = isOutside ? `this cell, ${this.#cell},` : `the cell ${cell}`
     const message = `${who} has left the mesh, so ${name} gets no new versions`
     if (cid === undefined) {
@@ -297,11 +295,11 @@ export class Resolver {
   }
 
   /** A cell that keeps the copies of `@CELL/NAME` can read the last one while that cell is away. */
-  async #lastKept(path: string, signal: AbortSignal): Promise<Resolved | undefined> {
+  async #lastKept(path: string, asker: Asker): Promise<Resolved | undefined> {
     const segments = path.trim().split('/')
     const name = segments.splice(0, 2).join('/')
     const found = await this.#node.operations.pins
-      .list({ name }, { limit: 1000, order: 'name' }, signal)
+      .list({ name }, { limit: 1000, order: 'name' }, asker)
       .catch(() => ({ pins: [] }))
     const kept = found.pins
       .filter((pin) => pin.name === name)

@@ -7,7 +7,7 @@ import { warning, type Finding } from '../../base/host/findings.ts'
 import { holds } from '../../base/host/member-limit.ts'
 import { READERS } from '../../base/host/query-topic.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { acceptsStale, callerOf, isOfCall } from '../../base/http/call-signals.ts'
+import { NODE, type Asker } from '../../base/http/caller.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import type { Handler } from '../../base/http/serve.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
@@ -66,8 +66,7 @@ export function create(node: NodeContext): RunningFeature<Names> {
   async function* pathRows(key: string, root: unknown, isHidden = false): AsyncGenerator<unknown> {
     yield* partsOf((await states?.proveEntry(key, rootIn(root), isHidden)) ?? [])
   }
-  const ask = (text: string, signal: AbortSignal, how = {}) =>
-    resolver.resolve({ text, stale: acceptsStale(signal), caller: callerOf(signal), signal, ...how })
+  const ask = (text: string, asker: Asker, how = {}) => resolver.resolve({ text, ...asker, ...how })
   let end = (): void => undefined
   return {
     provides: {
@@ -77,10 +76,10 @@ export function create(node: NodeContext): RunningFeature<Names> {
       pathRows,
       readState: (question) => reader.read(question),
       // Work that serves no call may have its text from a peer, so only `@` makes that a name.
-      resolvePath: async (text, signal, at) =>
-        isNamed(text) || isOfCall(signal) ? (await ask(text, signal, { at })).path : text,
-      async meant(text, signal) {
-        const { path, name, kind } = await ask(text, signal, { mayBeOld: true })
+      resolvePath: async (text, asker, at) =>
+        isNamed(text) || asker.caller !== NODE ? (await ask(text, asker, { at })).path : text,
+      async meant(text, asker) {
+        const { path, name, kind } = await ask(text, asker, { mayBeOld: true })
         return { path, name: kind === 'foreign' ? undefined : name }
       },
       isForeign: (path) => isForeignName(cellState!.tree, resolver.nameIn(path)),
@@ -161,7 +160,7 @@ function makingSet(inCell: () => CellNames): MakeSet {
     const { node, cell, own } = inCell()
     await cell.read()
     if (isSetName(cell.tree, name)) return
-    const history = mayRead(asker.caller, 'added', name) ? await own.history(name, asker.signal) : undefined
+    const history = mayRead(asker.caller, 'added', name) ? await own.history(name, asker) : undefined
     const { cid } = history?.versions().next().value ?? own.refuse(name)
     requireSettable(name)
     await node.api.call((await import('./routes.ts')).setName, { name, cid, was: cid }, asker)
@@ -239,16 +238,16 @@ function servePeers(node: NodeContext, resolver: Resolver, signer: StateSigner):
     ),
     servePeer(
       findName,
-      async ({ params: { withoutAdded, ...params }, caller, signal }) =>
-        (await resolver.finder.find({ ...params, caller: withoutAdded ? withoutPinRead(caller) : caller, signal })) ??
+      async ({ params: { withoutAdded, ...params }, caller, asker }) =>
+        (await resolver.finder.find({ ...params, ...asker, caller: withoutAdded ? withoutPinRead(caller) : caller })) ??
         null,
     ),
-    servePeer(askHistory, async ({ params: { withoutAdded, ...params }, caller: own, signal }, peer) => {
+    servePeer(askHistory, async ({ params: { withoutAdded, ...params }, caller: own, asker }, peer) => {
       const caller = withoutAdded ? withoutPinRead(own) : own
       const { name, proved: _proved, ...paging } = params
       const isOfCell = peer.cell === node.membership.self.cell && READERS.includes(peer.role)
       const copies = paging.copies === true && holds(peer.allow, ['pin.read'])
-      if (isOfCell) return (await resolver.ofOwnCell(name, { ...paging, copies }, { caller, signal })) ?? null
+      if (isOfCell) return (await resolver.ofOwnCell(name, { ...paging, copies }, { ...asker, caller })) ?? null
       return holds(peer.allow, ['name.read'])
         ? (await import('./shared-names.ts')).historyFor(node, peer, params)
         : null

@@ -5,8 +5,7 @@ import { isNameOrLabel, parsePath } from '../../../protocols/shared/content-path
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { includesCell, joinAudiences, MESH, type Audience } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { callerOf } from '../../base/http/call-signals.ts'
-import type { Caller } from '../../base/http/caller.ts'
+import type { Asker, Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { parseAudience, shares } from '../../mesh/shares/index.ts'
@@ -55,11 +54,6 @@ import { authorOf, demandToWrite, mayReadSome } from './writers.ts'
 /** Content that a name waits for stays pinned this long if the node crashes meanwhile. */
 const WAITING_MS = 86_400_000
 
-interface Asker {
-  caller: Caller
-  signal: AbortSignal
-}
-
 export interface NameChange {
   cid: string
   by: string
@@ -96,15 +90,15 @@ export async function moveName(
   const [{ name, cid: text }, { caller, signal }] = [params, asker]
   own.checkNew(name)
   const { keepers, audience: given } = parseReaders(node.membership, params)
-  const path = isNameOrLabel(text) ? (await resolver.resolve({ text, caller, signal })).path : text
-  const [cid, by] = [pinCidOf(await node.content.resolve(path, signal)), authorOf(caller, node.membership.self.peerId)]
-  await node.content.guardOf(signal)?.requireBelow(CID.parse(cid), { isWhole: params.added !== undefined }, signal)
+  const path = isNameOrLabel(text) ? (await resolver.resolve({ text, ...asker })).path : text
+  const [cid, by] = [pinCidOf(await node.content.resolve(path, asker)), authorOf(caller, node.membership.self.peerId)]
+  await node.content.guardOf(asker)?.requireBelow(CID.parse(cid), { isWhole: params.added !== undefined }, signal)
   await cell.read()
   const isNumbered = !isModel(cell.tree, name) && (await migration.isPossible())
-  if (isNumbered) await migration.convert(name, signal)
+  if (isNumbered) await migration.convert(name, asker)
   if (params.keep !== undefined) await requireMayKeep(names, name, caller)
   const [was, seesAdded] = [newestOfSet(cell.tree, name) ?? null, mayRead(caller, 'added', name)]
-  const meant = seesAdded ? ((await own.history(name, signal))?.versions().next().value?.cid ?? null) : was
+  const meant = seesAdded ? ((await own.history(name, asker))?.versions().next().value?.cid ?? null) : was
   // Of two who change a name at once, one is refused.
   const vet = (): void => {
     const isExpected =
@@ -117,10 +111,10 @@ export async function moveName(
   const before = shares.get(cell.tree, `${KIND}/${name}`)?.audience ?? []
   // A share that has outlived an earlier name of this text must not pass to the new one.
   const audience = given ?? (was === null && before.length > 0 ? [] : undefined)
-  await checkFollowers(node, caller, [[name, cid]], signal)
-  await requireMayName(node, { name, cid, text }, signal)
+  await checkFollowers(node, [[name, cid]], asker)
+  await requireMayName(node, { name, cid, text }, asker)
   const isForeign = isNameOrLabel(text) && isForeignName(cell.tree, resolver.nameIn(text))
-  if ((audience ?? before).length > 0) await requireShareable(node, { text, path, cid, isForeign }, signal)
+  if ((audience ?? before).length > 0) await requireShareable(node, { text, path, cid, isForeign }, asker)
   const heldBack = await checkPublic(node, name, cid, path, signal)
   const kept = [
     ...new Set([...keepersOf(cell.tree, name, was ?? undefined), ...(nameIn(cell.tree, name)?.keepers ?? [])]),
@@ -136,7 +130,7 @@ export async function moveName(
     keepers: (keepers ?? kept).filter((one) => includesCell(audience ?? before, one)),
   }
   const version = await (isNumbered ? addVersion : addValue)(names, move, params, asker)
-  if (former.length > 0) await (await node.load(pinHosting)).place(cid, { add: [], end: former }, signal)
+  if (former.length > 0) await (await node.load(pinHosting)).place(cid, { add: [], end: former }, asker)
   const lostAccess = before.filter((one) => !includesCell(audience ?? before, one))
   const endedKeepers = kept.filter((one) => !move.keepers.includes(one))
   const told = { ...(lostAccess.length > 0 && { lostAccess }), ...(endedKeepers.length > 0 && { endedKeepers }) }
@@ -173,7 +167,7 @@ async function addVersion(names: CellNames, move: Move, params: Params, asker: A
     mayDescribe,
   )
   const about = {
-    ...(added.bytes === undefined && (await sizeOf(names, cid, signal))),
+    ...(added.bytes === undefined && (await sizeOf(names, cid, asker))),
     ...added,
     keep,
     allowEmpty,
@@ -278,13 +272,13 @@ async function untilHeld(
 async function sizeOf(
   { node, cell }: CellNames,
   cid: string,
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<{ bytes?: number | undefined; files?: number | undefined }> {
   const other = namesOn(cell.tree, cid).next().value
   const { bytes, files } = (other && versionIn(cell.tree, other.name, other.number)) ?? {}
   if (bytes !== undefined) return { bytes, files }
   const stat = (await node.content.has(CID.parse(cid)))
-    ? await node.content.stat(cid, signal, { shallow: true }).catch(() => undefined)
+    ? await node.content.stat(cid, asker, { shallow: true }).catch(() => undefined)
     : undefined
   if (stat?.type !== 'directory') return stat ? { bytes: stat.size, files: 1 } : {}
   return stat.blocks === 1 ? { bytes: 0, files: 0 } : { bytes: stat.dagSize }
@@ -318,14 +312,14 @@ function parseReaders(membership: NodeContext['membership'], { share, with: host
 async function requireShareable(
   node: NodeContext,
   { text, path, cid, isForeign }: { text: string; path: string; cid: string; isForeign: boolean },
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<void> {
   if (isForeign)
     throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${text} may lead to private content`, {
       hint: `check ${path}, and give that instead`,
     })
-  await requireMayGive(node, cid, signal, { path: text })
-  const risk = await sharingRisk(node, path, signal)
+  await requireMayGive(node, cid, asker, { path: text })
+  const risk = await sharingRisk(node, path, asker.signal)
   if (risk === undefined) return
   throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${risk}`, {
     hint: `check the content, and as the owner first run \`kairos pin add ${path} --share CELLS --confirm-share\``,
@@ -356,13 +350,13 @@ async function checkPublic(
 export async function requireMayName(
   node: NodeContext,
   { name, cid, text: path }: { name: string; cid: string; text?: string },
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<void> {
   const { tree } = node.cellState!
   const isRevert = namesOn(tree, cid, 'set').some((one) => one.name === name)
-  if (publishesAll(tree, `@${name}`)) await requireMayGive(node, cid, signal, { act: 'publishing', path })
-  if (!isRevert && mayReadSome(callerOf(signal))) await requireMayGive(node, cid, signal, { act: 'naming', path })
-  if (shares.get(tree, `${KIND}/${name}`) !== undefined) await requireMayGive(node, cid, signal, { path })
+  if (publishesAll(tree, `@${name}`)) await requireMayGive(node, cid, asker, { act: 'publishing', path })
+  if (!isRevert && mayReadSome(asker.caller)) await requireMayGive(node, cid, asker, { act: 'naming', path })
+  if (shares.get(tree, `${KIND}/${name}`) !== undefined) await requireMayGive(node, cid, asker, { path })
 }
 
 /**
@@ -372,13 +366,13 @@ export async function requireMayName(
  */
 export async function checkFollowers(
   node: NodeContext,
-  caller: Caller,
   changes: readonly (readonly [name: string, cid: string])[],
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<void> {
+  const { caller } = asker
   if (caller.may === undefined) return
   const cell = node.cellState!
-  await requireModelRights(node, caller, changes, signal)
+  await requireModelRights(node, changes, asker)
   // Whoever moves a shared name shares the new content.
   if (changes.some(([name]) => shares.get(cell.tree, `${KIND}/${name}`) !== undefined))
     demand(caller, 'share.write', ALL_RESOURCES)

@@ -3,6 +3,7 @@ import type { Member } from '../../../protocols/admission/types.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import { callCell } from '../../mesh/calls/index.ts'
 import { audienceOfAll, sharesOfKind } from '../../mesh/shares/index.ts'
 import { firstVersionOf, firstVersions, timeOf, totalOf, type HistoryPage, type VersionRow } from '../pins/index.ts'
@@ -23,7 +24,7 @@ export async function withTotal<Row extends { cid: string }>(
   row: Row,
   signal: AbortSignal,
 ): Promise<Row> {
-  const status = operations.pins.status(row.cid, { local: false, waitMs: HOLDER_WAIT_MS }, signal)
+  const status = operations.pins.status(row.cid, { local: false, waitMs: HOLDER_WAIT_MS }, ownWork(signal))
   return status.then(
     (found) => ({ ...row, total: totalOf(found) }),
     () => row,

@@ -3,6 +3,7 @@ import { command } from '../../../protocols/shared/advice.ts'
 import { isUnconfirmed, type Tree } from '../../../consensus/cell-state/index.ts'
 import { includesCell, MESH, mayRead, type Offer, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import { audienceOf, sharesOfKind } from '../../mesh/shares/index.ts'
 import { isWhollyPublic, openingOfMark, publishesAll } from '../pins/index.ts'
 import { agreedNames, newestOfSet, pinHosting, wantedCopies } from '../pins/index.ts'
@@ -39,7 +40,7 @@ async function endKeepers(
   const cid = newestOfSet(node.cellState!.tree, name)
   const hosts = cid === undefined ? [] : Array.from(wantedCopies(node.cellState!.tree, cid), ({ host }) => host)
   const end = hosts.filter((host) => cells.includes(host))
-  if (end.length > 0) await (await node.load(pinHosting)).place(cid!, { add: [], end }, signal)
+  if (end.length > 0) await (await node.load(pinHosting)).place(cid!, { add: [], end }, ownWork(signal))
 }
 
 export function* listShared(node: NodeContext): Generator<Shared> {

@@ -11,7 +11,6 @@ import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import { verify } from '../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { acceptsStale } from '../../base/http/call-signals.ts'
 import { callNode } from '../../mesh/calls/index.ts'
 import { isOutOfMesh, startStopwatch } from '../../mesh/cell/index.ts'
 import { fullNodesOf } from '../../mesh/membership/index.ts'
@@ -38,6 +37,8 @@ const REFUSALS: Record<NonNullable<StateVerdict['refusal']>, string> = {
 export interface StateQuestion<T> {
   cell: string
   signal: AbortSignal
+  /** The answer may come from a chain that is too old to be trusted. */
+  stale: boolean
   /** Asks a member for a proof, and checks it against the root of this version. It must have no other effect. */
   prove(peer: PeerId, version: CellVersion): Promise<T>
   /** Words the error if no member has answered. */
@@ -129,7 +130,7 @@ export class StateReader {
     // A cell that cannot sign may still prove what is known, and its members refuse if that has been replaced.
     for (const peer of [...unsigned, ...outdated]) {
       try {
-        return await question.prove(peer, await this.#fallBack(cell, signal))
+        return await question.prove(peer, await this.#fallBack(question))
       } catch (error) {
         signal.throwIfAborted()
         reasons.push(error)
@@ -169,9 +170,9 @@ export class StateReader {
   }
 
   /** The chain's version is stored too, because a light node may lose its last epochs in a crash. */
-  async #fallBack(cell: string, signal: AbortSignal): Promise<CellVersion> {
+  async #fallBack({ cell, stale }: StateQuestion<unknown>): Promise<CellVersion> {
     const [known, { chain, clock }] = [this.known(cell), this.#node]
-    if (isBeyondTrust(clock.latest() - chain.state.time, chain.state.policy) && !acceptsStale(signal))
+    if (isBeyondTrust(clock.latest() - chain.state.time, chain.state.policy) && !stale)
       throw new CodedError('E_NAME_UNPROVEN', REFUSALS.expired)
     if (known === undefined) throw new CodedError('E_NAME_UNPROVEN', 'it has not attested any state yet')
     return this.#accept({ ...known, mesh: chain.state.mesh, cell })

@@ -3,6 +3,7 @@ import { CID } from 'multiformats/cid'
 import { pinOf, requestOf, type Tree } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { PRIVATE } from '../../base/host/audience.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { audienceOf, setShare } from '../../mesh/shares/index.ts'
 import { agreedNames, editClaims, follows, pinCidOfText, SET_APART, timeOf, type NameValue } from '../pins/index.ts'
 import type { CellNames } from './cell-names.ts'
@@ -41,17 +42,17 @@ export function* exportRows(tree: Tree, withAdded = true): Generator<NameExportR
 export async function importRows(
   names: CellNames,
   rows: readonly NameExportRow[],
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<NameImportDocument> {
   const document: Required<NameImportDocument> = { imported: 0, refused: [], replaced: [] }
   async function importName(name: string, ofName: readonly NameExportRow[]): Promise<void> {
     try {
       for (const row of ofName) {
         for (const cid of row.versions.map((version) => pinCidOfText(version.cid))) {
-          await requireMayName(names.node, { name: usualName(name), cid }, signal)
-          await names.node.content.guardOf(signal)?.requireBelow(CID.parse(cid), {}, signal)
+          await requireMayName(names.node, { name: usualName(name), cid }, asker)
+          await names.node.content.guardOf(asker)?.requireBelow(CID.parse(cid), {}, asker.signal)
         }
-        const message = await importRow(names, { ...row, name: usualName(name) }, signal)
+        const message = await importRow(names, { ...row, name: usualName(name) }, asker)
         if (message !== undefined) document.replaced.push({ name, message })
         if (!row.hasNewer) document.imported++
       }
@@ -70,13 +71,13 @@ export async function importRows(
 }
 
 /** @returns what the row has replaced */
-async function importRow(names: CellNames, row: NameExportRow, signal: AbortSignal): Promise<string | undefined> {
+async function importRow(names: CellNames, row: NameExportRow, asker: Asker): Promise<string | undefined> {
   const { node, cell, own, migration } = names
   const { name, kind = 'set' } = row
   if (kind === 'set' && !NAME.test(name))
     throw new CodedError('E_INVALID_INPUT', 'a set name has 1 to 64 of a–z, 0–9, ".", "_" and "-"')
   if (kind === 'set') own.checkNew(name)
-  const before = (await own.history(name, signal))?.versions().next().value
+  const before = (await own.history(name, asker))?.versions().next().value
   const newest = row.versions[0]!
   const cid = pinCidOfText(newest.cid)
   if (kind === 'set' && !row.hasNewer) refuseUnread(cell.tree, name, cid)
@@ -84,31 +85,31 @@ async function importRow(names: CellNames, row: NameExportRow, signal: AbortSign
     before !== undefined && before.cid !== cid && !row.hasNewer && Date.parse(newest.time) <= before.time
   const keepsFollowed = isReplaced && follows.get(cell.tree, name) !== undefined
   // An old export moves a name back. The pin that follows the name would then give up the newer content.
-  if (keepsFollowed) await keepFollowed(names, name, signal)
+  if (keepsFollowed) await keepFollowed(names, name, asker)
   if (row.kind === undefined) {
     const past = row.versions
       .slice(0, 10)
       .map(({ by, time, ...one }): NameValue => [pinCidOfText(one.cid), by, Date.parse(time)])
     if (!isSetName(cell.tree, name)) await setShare(cell, { kind: KIND, name, audience: PRIVATE })
     await cell.submit(requestOf(nameSet, { name, cid, by: node.membership.self.peerId, past }))
-    if (await migration.isPossible()) await migration.convert(name, signal)
+    if (await migration.isPossible()) await migration.convert(name, asker)
   } else if (kind === 'added' && setNameMeant(cell.tree, name) === name) {
-    await importVersions(names, { ...row, name: SET_APART + name }, signal)
+    await importVersions(names, { ...row, name: SET_APART + name }, asker)
     return row.hasNewer
       ? undefined
       : `it is a set name here, so the versions of the file are now called ${SET_APART}${name}`
-  } else await importVersions(names, row, signal)
+  } else await importVersions(names, row, asker)
   if (before === undefined || before.cid === cid || row.hasNewer || (row.kind !== undefined && !isReplaced))
     return undefined
   return `it stood for ${before.cid}, and now stands for ${cid}${keepsFollowed ? '; the newer version stays pinned for the owner' : ''}`
 }
 
-async function keepFollowed({ node, cell }: CellNames, name: string, signal: AbortSignal): Promise<void> {
+async function keepFollowed({ node, cell }: CellNames, name: string, asker: Asker): Promise<void> {
   const cidsOf = (follow?: { held: string; next: string | null } | null): string[] =>
     [follow?.held, follow?.next].filter((one) => typeof one === 'string')
   // The record of an IPNS name may have chosen them, and the owner's claim makes them ordinary content.
   for (const cid of cidsOf(follows.get(cell.tree, name)))
-    await node.content.guardOf(signal)?.requireBelow(CID.parse(cid), {}, signal)
+    await node.content.guardOf(asker)?.requireBelow(CID.parse(cid), {}, asker.signal)
   await editClaims({ cell, self: node.membership.self.peerId }, (edit) => {
     for (const cid of cidsOf(edit.follow(name))) edit.keepForOwner(name, cid)
   })
@@ -118,10 +119,10 @@ async function keepFollowed({ node, cell }: CellNames, name: string, signal: Abo
 async function importVersions(
   { node, cell, versions, migration }: CellNames,
   row: NameExportRow,
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<void> {
   const { name, kind, keep, hasNewer } = row
-  await migration.convert(name, signal)
+  await migration.convert(name, asker)
   const isSeen =
     kind === 'set' && (audienceOf(cell.tree, KIND, name).length > 0 || follows.get(cell.tree, name) !== undefined)
   const last = newestOf(cell.tree, name)

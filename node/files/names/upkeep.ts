@@ -2,6 +2,7 @@ import { pinOf, requestOf, type Tree } from '../../../consensus/cell-state/index
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { Task } from '../../base/host/task.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { hasLeftMesh } from '../../mesh/membership/index.ts'
 import { isHeldEnough, pinHosting } from '../pins/index.ts'
@@ -142,7 +143,7 @@ export class Upkeep {
   async #isHeld({ cid, terms }: Version, signal: AbortSignal): Promise<boolean> {
     if (terms === undefined) return true
     if (pinOf(this.#cell.tree, cid) === undefined) return false
-    return isHeldEnough(await this.#node.operations.pins.status(cid, { local: false }, signal))
+    return isHeldEnough(await this.#node.operations.pins.status(cid, { local: false }, ownWork(signal)))
   }
 
   async #settleAll(signal: AbortSignal): Promise<void> {

@@ -4,6 +4,7 @@ import { mayRead } from '../../base/host/audience.ts'
 import { callerWithin } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { READERS, type QueryAnswer } from '../../base/host/query-topic.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { forReader } from './claims/readers.ts'
@@ -31,7 +32,11 @@ export function answerPins(node: Pick<NodeContext, 'pins' | 'membership' | 'cell
         },
       )
     // The name of the pin and the reason of a failure may belong to a private claim.
-    const { copies, pinned, replicationMin, replicationMax } = await pinsOf(node).status(cid!, { local: true }, signal)
+    const { copies, pinned, replicationMin, replicationMax } = await pinsOf(node).status(
+      cid!,
+      { local: true },
+      ownWork(signal),
+    )
     const shown = copies.map((copy) => ({ ...copy, reason: null }))
     yield { cid, name: '', replicationMin, replicationMax, pinned, copies: shown }
   }

@@ -32,52 +32,59 @@ export function create(node: NodeContext): RunningFeature {
     answers: { pins: answerPins(node) },
     serveRoutes: async (route: typeof routes) => [
       (await import('./add/serve-adding.ts')).serveAdding(node),
-      serve(route.listPins, async ({ params: { limit, after, order, local, stale, sizes, ...given }, signal }) => {
-        const [filter, where] = [{ ...withNames(given), ...(local && { local }) }, pageOf({ limit, after, order })]
-        const page = await reads(stale).list(filter, where, signal)
-        const deferred = local || stale ? await deferredPins(node, filter, page) : []
-        const found = page.pins.map((pin) => markedPin(node, pin))
-        const statuses = (waitMs: number, until: AbortSignal) =>
-          reads(stale).statuses(filter, { ...where, local, waitMs }, until)
-        if (!sizes) return { ...page, pins: [...found, ...deferred] }
-        const hasHosts = found.some(({ cid }) => mayHaveHosts(node, cid))
-        const sized = await withSizes(found, node.content.local, hasHosts, statuses)
-        const memory = (await node.pins?.countHidden?.())?.agreed
-        return {
-          ...page,
-          pins: [...(await withTenantsTotals(node, sized, signal)), ...deferred],
-          ...(memory ? { memory } : {}),
-        }
-      }),
-      serve(route.getPin, async ({ params: { path, stale }, signal }) => {
-        const pin = markedPin(node, await reads(stale).get(path, signal))
+      serve(route.listPins, (call) => list(node, call)),
+      serve(route.getPin, async ({ params: { path, stale }, signal, asker }) => {
+        const pin = markedPin(node, await reads(stale).get(path, asker))
         const isCounted = node.cellState !== undefined && mayHaveHosts(node, pin.cid)
-        const { total } = isCounted ? await reads(stale).status(pin.cid, { local: false, waitMs: 1000 }, signal) : pin
+        const { total } = isCounted ? await reads(stale).status(pin.cid, { local: false, waitMs: 1000 }, asker) : pin
         return (await withTenantsTotals(node, [{ ...pin, ...(total && { total }) }], signal))[0]!
       }),
       serve(route.addPin, (call) => add(node, call)),
       serve(route.removePin, (call) => remove(node, call)),
       serve(route.updatePin, (call) => update(node, call)),
-      serve(route.showPinStatus, async ({ params: { path, local, stale }, signal }) => {
-        const status = markedStatus(node, await reads(stale).status(path, { local }, signal))
+      serve(route.showPinStatus, async ({ params: { path, local, stale }, signal, asker }) => {
+        const status = markedStatus(node, await reads(stale).status(path, { local }, asker))
         return local ? status : (await withTenantsTotals(node, [status], signal))[0]!
       }),
-      serve(route.listPinStatuses, async ({ params: { limit, after, order, local, stale, ...filter }, signal }) => {
-        const page = await reads(stale).statuses(
-          withNames(filter),
-          { ...pageOf({ limit, after, order }), local },
-          signal,
-        )
-        const statuses = page.statuses.map((status) => markedStatus(node, status))
-        return { ...page, statuses: local ? statuses : await withTenantsTotals(node, statuses, signal) }
-      }),
-      serve(route.recoverPins, ({ params: { path, local }, signal }) => pins.recover(path, { local }, signal)),
-      serve(route.verifyPin, ({ params: { path, repair }, signal }) => pins.verify(path, { repair }, signal)),
+      serve(
+        route.listPinStatuses,
+        async ({ params: { limit, after, order, local, stale, ...filter }, signal, asker }) => {
+          const page = await reads(stale).statuses(
+            withNames(filter),
+            { ...pageOf({ limit, after, order }), local },
+            asker,
+          )
+          const statuses = page.statuses.map((status) => markedStatus(node, status))
+          return { ...page, statuses: local ? statuses : await withTenantsTotals(node, statuses, signal) }
+        },
+      ),
+      serve(route.recoverPins, ({ params: { path, local }, asker }) => pins.recover(path, { local }, asker)),
+      serve(route.verifyPin, ({ params: { path, repair }, asker }) => pins.verify(path, { repair }, asker)),
       serve(route.planRepairs, ({ params }) => reads(params.stale).plan(params.limit)),
-      serve(route.exportPins, ({ params, signal }) => reads(params.stale).export(signal)),
+      serve(route.exportPins, ({ params, asker }) => reads(params.stale).export(asker)),
       serve(route.importPins, (call) => importOf(pins, call)),
     ],
     checks: () => checkPins(node),
+  }
+}
+
+async function list(node: NodeContext, { params, signal, asker }: Call<ParamsOf<typeof routes.listPins>>) {
+  const { limit, after, order, local, stale, sizes, ...given } = params
+  const reads = readsOf(pinsOf(node), stale)
+  const [filter, where] = [{ ...withNames(given), ...(local && { local }) }, pageOf({ limit, after, order })]
+  const page = await reads.list(filter, where, asker)
+  const deferred = local || stale ? await deferredPins(node, filter, page) : []
+  const found = page.pins.map((pin) => markedPin(node, pin))
+  const statuses = (waitMs: number, until: AbortSignal) =>
+    reads.statuses(filter, { ...where, local, waitMs }, { ...asker, signal: until })
+  if (!sizes) return { ...page, pins: [...found, ...deferred] }
+  const hasHosts = found.some(({ cid }) => mayHaveHosts(node, cid))
+  const sized = await withSizes(found, node.content.local, hasHosts, statuses)
+  const memory = (await node.pins?.countHidden?.())?.agreed
+  return {
+    ...page,
+    pins: [...(await withTenantsTotals(node, sized, signal)), ...deferred],
+    ...(memory ? { memory } : {}),
   }
 }
 
@@ -114,13 +121,13 @@ async function deferredPins({ pins }: NodeContext, filter: routes.PinFilter, { n
 
 async function remove(
   node: NodeContext,
-  { params: { path: text, ...given }, signal }: Call<ParamsOf<typeof routes.removePin>>,
+  { params: { path: text, ...given }, asker }: Call<ParamsOf<typeof routes.removePin>>,
 ) {
-  const { path, name } = contentPath(text) === undefined ? await node.use(pinNames).meant(text, signal) : { path: text }
+  const { path, name } = contentPath(text) === undefined ? await node.use(pinNames).meant(text, asker) : { path: text }
   const which = { ...given, dropsVersions: true, ...(name !== undefined && { name }) }
   const deferred = await node.pins?.deferred.cancel(pinCidOfText(path), name)
   return pinsOf(node)
-    .remove(path, signal, which)
+    .remove(path, asker, which)
     .catch((error: unknown) => {
       if (deferred !== undefined && codeOf(error) === 'E_PIN_UNKNOWN') return deferred
       if (deferred === undefined || !isCellAway(error)) throw error
@@ -133,9 +140,9 @@ type AddCall = Call<ParamsOf<typeof routes.addPin>>
 
 async function add(node: NodeContext, call: AddCall) {
   const { with: hosts = [], without = [], share, confirmShare: confirm = false, ...params } = call.params
-  const { caller, signal } = call
+  const { caller, signal, asker } = call
   if (confirm && share === undefined) throw new CodedError('E_PARAMETER', '--confirm-share needs --share')
-  if (hosts.length + without.length === 0 && share === undefined) return addHere(node, { caller, signal, params })
+  if (hosts.length + without.length === 0 && share === undefined) return addHere(node, { caller, asker, params })
   if (params.local === true)
     throw new CodedError('E_PARAMETER', 'only the pins of a cell can be shared or have hosts: leave out --local')
   if (share !== undefined) await requireMayShare(node, caller, { share, confirmShare: confirm })
@@ -143,28 +150,28 @@ async function add(node: NodeContext, call: AddCall) {
     throw new CodedError('E_PARAMETER', 'a cell is named in both --with and --without')
   if (without.length > 0) await requireMayUnhost(node, call)
   const { wait, ...unwaited } = params
-  const pin = (await addHere(node, { caller, signal, params: unwaited })) as PinDocument
+  const pin = (await addHere(node, { caller, asker, params: unwaited })) as PinDocument
   const gives = hosts.length > 0 || share?.some((cell) => cell !== 'none') === true
   if (gives && !confirm && !isCid(params.path))
-    await (await import('./add/add-marked.ts')).requireOwnPath(node, params.path, pin.cid, signal)
-  const audience = share && (await (await node.load(pinSharing)).share({ cid: pin.cid, share, confirm }, signal))
+    await (await import('./add/add-marked.ts')).requireOwnPath(node, params.path, pin.cid, asker)
+  const audience = share && (await (await node.load(pinSharing)).share({ cid: pin.cid, share, confirm }, asker))
   if (hosts.length + without.length > 0)
-    await (await node.load(pinHosting)).place(pin.cid, { add: hosts, end: without }, signal)
+    await (await node.load(pinHosting)).place(pin.cid, { add: hosts, end: without }, asker)
   if (audience?.length === 0) delete pin.share
   if (wait === undefined) return audience?.length ? { ...pin, share: [...audience] } : pin
   const [{ waitForMarked }, { untilHosted }] = [
     await import('./add/add-marked.ts'),
     await import('./add/add-hosted.ts'),
   ]
-  const look = async () => markedStatus(node, await pinsOf(node).status(pin.cid, { local: false }, signal))
-  return untilHosted(waitForMarked(node, pin.cid, wait, signal), { hosts, look }, wait, signal)
+  const look = async () => markedStatus(node, await pinsOf(node).status(pin.cid, { local: false }, asker))
+  return untilHosted(waitForMarked(node, pin.cid, wait, asker), { hosts, look }, wait, signal)
 }
 
 /** A host's copy of a feature's pin is one of that feature's copies. */
-async function requireMayUnhost(node: NodeContext, { params, caller, signal }: AddCall): Promise<void> {
+async function requireMayUnhost(node: NodeContext, { params, caller, asker }: AddCall): Promise<void> {
   if (caller.may === undefined) return
   const pin = await pinsOf(node)
-    .get(params.path, signal)
+    .get(params.path, asker)
     .catch((error: unknown) => {
       if (codeOf(error) !== 'E_PIN_UNKNOWN') throw error
     })
@@ -172,21 +179,21 @@ async function requireMayUnhost(node: NodeContext, { params, caller, signal }: A
 }
 
 /** The new pin gets the hosts of the old one. */
-function update(node: NodeContext, { params, signal }: Call<ParamsOf<typeof routes.updatePin>>) {
+function update(node: NodeContext, { params, asker }: Call<ParamsOf<typeof routes.updatePin>>) {
   const [pins, cell] = [pinsOf(node), node.cellState]
-  return movePin(pins, [params.from, params.to, { keep: params.keep }], signal, async (from, to) => {
+  return movePin(pins, [params.from, params.to, { keep: params.keep }], asker, async (from, to) => {
     const copies =
-      cell === undefined ? (await pins.status(from, { local: false }, signal)).hosts : copiesOf(cell.tree, from)
+      cell === undefined ? (await pins.status(from, { local: false }, asker)).hosts : copiesOf(cell.tree, from)
     const hosts = copies?.map(({ host }) => host) ?? []
     if (cell !== undefined && hosts.some((host) => isHeldBack(cell.tree, from, host)))
       throw new CodedError('E_INVALID_INPUT', `both stay pinned, because a copy of ${from} at a host is unconfirmed`, {
         hint: 'confirm or end it as `kairos share ls` shows, and repeat the command',
       })
-    if (hosts.length > 0) await (await node.load(pinHosting)).place(to, { add: hosts, end: [] }, signal)
+    if (hosts.length > 0) await (await node.load(pinHosting)).place(to, { add: hosts, end: [] }, asker)
   })
 }
 
-async function addHere(node: NodeContext, { params, caller, signal }: Pick<AddCall, 'params' | 'caller' | 'signal'>) {
+async function addHere(node: NodeContext, { params, caller, asker }: Pick<AddCall, 'params' | 'caller' | 'asker'>) {
   const pins = pinsOf(node)
   const { path, wait, public: isPublic, confirmPublic, outside, maxBytes, keepExpiry, ...given } = params
   const options = keepExpiry ? given : { expiresInSeconds: 'never' as const, ...given }
@@ -195,16 +202,16 @@ async function addHere(node: NodeContext, { params, caller, signal }: Pick<AddCa
     // The check of what may be published refuses such content too, and its cause matters more.
     if (marks.public === true && confirmPublic !== true && outside !== true) return
     // A request without a mode leaves a direct pin as it is.
-    const before = options.mode === undefined ? await pins.get(path, signal).catch(() => undefined) : undefined
+    const before = options.mode === undefined ? await pins.get(path, asker).catch(() => undefined) : undefined
     if (before?.mode !== 'direct') throw error
   })
   if (marks.public === undefined && outside !== true)
     return wait === undefined
-      ? markedPin(node, await pins.add(path, options, signal))
-      : pins.addAndWait(path, options, wait, signal)
+      ? markedPin(node, await pins.add(path, options, asker))
+      : pins.addAndWait(path, options, wait, asker)
   const { addMarked, waitForMarked } = await import('./add/add-marked.ts')
-  const pin = await addMarked(node, path, { options, marks }, signal)
-  return wait === undefined ? pin : waitForMarked(node, pin.cid, wait, signal)
+  const pin = await addMarked(node, path, { options, marks }, asker)
+  return wait === undefined ? pin : waitForMarked(node, pin.cid, wait, asker)
 }
 
 function pageOf({
@@ -217,10 +224,10 @@ function pageOf({
 
 async function* importOf(
   pins: PinOperations,
-  { upload, params, signal }: Call<ParamsOf<typeof routes.importPins>>,
+  { upload, params, asker }: Call<ParamsOf<typeof routes.importPins>>,
 ): AsyncGenerator<PinImportRow> {
   const { readPinLines } = await import('./import/import-lines.ts')
   const leftOut = { indirect: 0 }
-  for await (const row of pins.import(readPinLines(upload(), leftOut), params, signal))
+  for await (const row of pins.import(readPinLines(upload(), leftOut), params, asker))
     yield row.type === 'end' && leftOut.indirect > 0 ? { ...row, ...leftOut } : row
 }

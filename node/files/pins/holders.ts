@@ -4,6 +4,7 @@ import { z } from 'zod'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
+import { ownWork, type Asker } from '../../base/http/caller.ts'
 import type { PinMesh } from './ports.ts'
 import { PIN_STATUSES } from './queries.ts'
 import type { PinCopy, PinStatusDocument } from './schemas.ts'
@@ -118,10 +119,10 @@ function copyIn({ copies }: z.output<typeof rowSchema>, peerId: string): Observe
 }
 
 /** The answer to `askCopies`. A pin that this node does not know yet has no row. */
-export async function ownCopies(pins: PinOperations, cids: readonly string[], signal: AbortSignal) {
+export async function ownCopies(pins: PinOperations, cids: readonly string[], asker: Asker) {
   const rows = cids.map(async (given) => {
     try {
-      const { cid, copies } = await pins.status(bareCid(given), { local: true }, signal)
+      const { cid, copies } = await pins.status(bareCid(given), { local: true }, asker)
       return [{ cid, copies }]
     } catch (error) {
       if (codeOf(error) !== 'E_PIN_UNKNOWN') throw error
@@ -169,13 +170,13 @@ export async function* localStatuses(
   filter: { closed?: readonly string[] } = {},
 ): AsyncGenerator<PinStatusDocument | MoreRow> {
   if (cid !== undefined) {
-    yield await pins.status(bareCid(cid), { local: true }, signal)
+    yield await pins.status(bareCid(cid), { local: true }, ownWork(signal))
     return
   }
   if (!Number.isInteger(limit) || Number(limit) < 1 || Number(limit) > MAX_ROWS)
     throw new CodedError('E_PARAMETER', `limit: give a whole number from 1 to ${MAX_ROWS}`)
   const page = { limit: Number(limit), local: true, ...(after === undefined ? {} : { after: String(after) }) }
-  const { statuses, next } = await pins.statuses(filter, page, signal)
+  const { statuses, next } = await pins.statuses(filter, page, ownWork(signal))
   yield* statuses
   if (next !== null) yield { next }
 }

@@ -18,6 +18,7 @@ import type { Service } from '../../base/host/service.ts'
 import type { Database } from '../../base/storage/database.ts'
 import type { NodeLog } from '../../base/telemetry/log.ts'
 import type { WallClock } from '../../base/host/wall-clock.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import { OwnPins } from './standalone-pins.ts'
 import { createAudit, type AuditResult } from './audit/index.ts'
 import { DeferredPins } from './add/deferred.ts'
@@ -290,7 +291,7 @@ function lightClientPins(init: PinsInit): RolePins {
   const guard = guardOf(init, { libp2p, content: init.content, sleeps: () => false })
   const handovers = new Handovers({
     local,
-    resolve: (path, signal) => init.content.resolve(path, signal),
+    resolve: (path, signal) => init.content.resolve(path, ownWork(signal)),
     store: init.database.sublevel('pin-handovers'),
     clock: init.clock,
     guard,

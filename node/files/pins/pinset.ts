@@ -2,7 +2,7 @@ import { CID } from 'multiformats/cid'
 import { isMemoryPin, pinOf, storedClaims, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
-import { callerOf, isOfCall } from '../../base/http/call-signals.ts'
+import { NODE, type Asker } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../base/http/rights.ts'
 import { addClaim, endClaims, moveClaim, notPinned } from './claims/agreed-claims.ts'
 import { editClaims, type Proposer } from './claims/claim-writer.ts'
@@ -60,32 +60,32 @@ export class AgreedPins {
     this.#clock = init.clock ?? steadyClock()
   }
 
-  async add(path: string, given: PinOptions, signal: AbortSignal): Promise<PinDocument> {
+  async add(path: string, given: PinOptions, asker: Asker): Promise<PinDocument> {
     const { cell, mesh } = this.#init
     if (given.local === true) throw notLocal()
-    const cid = await this.cidOf(path, signal)
-    await this.#requireReadable(cid, signal, given.added !== undefined)
+    const cid = await this.cidOf(path, asker)
+    await this.#requireReadable(cid, asker, given.added !== undefined)
     const period = beginPeriod(this.#clock)
     const requestOf = (options: PinOptions) => pinRequestOf(options, period.start, (member) => mesh.peerIdOf(member))
     const { added, fileNames, follows, publishes = false, marksPublic, keepRecursive = false } = given
     // The copies and the lifted expiry that a person asks for also apply to the versions with this content.
-    const reachesVersions = added === undefined && follows === undefined && isOfCall(signal)
+    const reachesVersions = added === undefined && follows === undefined && asker.caller !== NODE
     const concernsVersions = (added?.name ?? fileNames) !== undefined || reachesVersions
     const versions = concernsVersions ? await this.#init.versions?.() : undefined
     const version =
       added?.name === undefined
         ? undefined
-        : await versions?.add(cid, { ...added, name: added.name }, requestOf(given), signal)
+        : await versions?.add(cid, { ...added, name: added.name }, requestOf(given), asker)
     if (version !== undefined && version.left === undefined) return { ...this.#document(this.#known(cid)), version }
     const options = version === undefined ? asNoted(given, this.#clock.now()) : { ...given }
-    if (fileNames !== undefined && (await versions?.rename(cid, fileNames, signal))) delete options.fileNames
+    if (fileNames !== undefined && (await versions?.rename(cid, fileNames, asker))) delete options.fileNames
     const request = requestOf({
       ...options,
       ...askedMetadata(options, await this.#metadataOf(cid, options), this.#clock.now()),
     })
     const markKey = marksPublic === true ? (follows === undefined ? cid : `@${follows}`) : undefined
-    const proposer = { ...this.#proposer(signal), mayWiden: publishes, markKey, keepRecursive }
-    const by = lightClaimantOf(signal) ?? (version?.left === 'set' ? byAdding(version.setName!) : undefined)
+    const proposer = { ...this.#proposer(asker), mayWiden: publishes, markKey, keepRecursive }
+    const by = lightClaimantOf(asker) ?? (version?.left === 'set' ? byAdding(version.setName!) : undefined)
     if (added !== undefined && typeof request.expires === 'number') await cell.read()
     const own =
       added && (by === undefined ? new ClaimEdit(cell.tree).get(cid) : asStored(new ClaimEdit(cell.tree), cid))
@@ -93,7 +93,7 @@ export class AgreedPins {
     const isFirst = reachesVersions && claimOf(new ClaimEdit(cell.tree).get(cid), OWNER) === undefined
     const claim = isFirst ? besideVersions(cell.tree, cid, asked) : asked
     await (by === undefined ? addClaim(proposer, cid, claim, follows) : claimAs(proposer, by, cid, claim))
-    if (reachesVersions) await versions?.extend(cid, asked, signal)
+    if (reachesVersions) await versions?.extend(cid, asked, asker)
     await period.note(cid, asked.expires)
     return { ...this.#document(this.#known(cid)), ...(version && { version }) }
   }
@@ -108,16 +108,16 @@ export class AgreedPins {
     return pinOf(cell.tree, cid)?.metadata
   }
 
-  async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
+  async remove(path: string, asker: Asker, which: PinRemoval = {}): Promise<PinRemovalDocument> {
     const { cell } = this.#init
-    const pin = await this.get(path, signal)
+    const pin = await this.get(path, asker)
     const { cid } = pin
-    const [proposer, light] = [this.#proposer(signal), lightClaimantOf(signal)]
+    const [proposer, light] = [this.#proposer(asker), lightClaimantOf(asker)]
     const dropsVersions = which.dropsVersions === true && which.claim === undefined
     // No version goes unless the other claims may end too.
     if (dropsVersions && which.allClaims && !light)
-      requireOwnersRights(callerOf(signal), [[cid, new ClaimEdit(cell.tree).get(cid), undefined]])
-    const versions = (dropsVersions && (await (await this.#init.versions?.())?.drop(cid, which, signal))) || []
+      requireOwnersRights(asker.caller, [[cid, new ClaimEdit(cell.tree).get(cid), undefined]])
+    const versions = (dropsVersions && (await (await this.#init.versions?.())?.drop(cid, which, asker))) || []
     const stored = (edit = new ClaimEdit(cell.tree)) => asStored(edit, cid)
     const isShared =
       which.name !== undefined &&
@@ -134,18 +134,18 @@ export class AgreedPins {
     return { ...pin, ...(remaining && { remaining }), ...(versions.length > 0 && { versions }) }
   }
 
-  async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
-    const [before, after] = [await this.cidOf(from, signal), await this.cidOf(to, signal)]
-    await this.#requireReadable(after, signal)
-    const [proposer, light] = [this.#proposer(signal), lightClaimantOf(signal)]
+  async update(from: string, to: string, options: PinUpdate, asker: Asker): Promise<PinDocument> {
+    const [before, after] = [await this.cidOf(from, asker), await this.cidOf(to, asker)]
+    await this.#requireReadable(after, asker)
+    const [proposer, light] = [this.#proposer(asker), lightClaimantOf(asker)]
     await (light === undefined
       ? moveClaim(proposer, before, after, options)
       : copyLightClaim(proposer, light, before, after))
     return this.#document(this.#known(after))
   }
 
-  async get(path: string, signal: AbortSignal): Promise<PinDocument> {
-    const [pin, light] = [await this.pin(path, signal), lightClaimantOf(signal)]
+  async get(path: string, asker: Asker): Promise<PinDocument> {
+    const [pin, light] = [await this.pin(path, asker), lightClaimantOf(asker)]
     const { tree } = this.#init.cell
     const isForeign =
       light !== undefined &&
@@ -155,8 +155,8 @@ export class AgreedPins {
   }
 
   /** Reads the pin after everything that was agreed before the call. @throws {CodedError} E_PIN_UNKNOWN, E_NO_QUORUM */
-  async pin(path: string, signal: AbortSignal): Promise<AgreedPin> {
-    const cid = await this.cidOf(path, signal)
+  async pin(path: string, asker: Asker): Promise<AgreedPin> {
+    const cid = await this.cidOf(path, asker)
     await this.#init.cell.read()
     return this.#known(cid)
   }
@@ -171,8 +171,8 @@ export class AgreedPins {
     return findPins(this.#init, filter, page)
   }
 
-  async *export(signal: AbortSignal): AsyncGenerator<PinExportRow> {
-    const closed = kindsClosedTo(callerOf(signal))
+  async *export(asker: Asker): AsyncGenerator<PinExportRow> {
+    const closed = kindsClosedTo(asker.caller)
     await this.#init.cell.read()
     const { pinsetIndex, cell } = this.#init
     const { tree } = cell
@@ -184,36 +184,32 @@ export class AgreedPins {
     }
   }
 
-  async *import(
-    lines: AsyncIterable<PinImportLine>,
-    rewrite: PinRewrite,
-    signal: AbortSignal,
-  ): AsyncGenerator<PinImportRow> {
+  async *import(lines: AsyncIterable<PinImportLine>, rewrite: PinRewrite, asker: Asker): AsyncGenerator<PinImportRow> {
     const { mesh } = this.#init
     const { allocations } = rewrite
     const changes = { ...rewrite, ...(allocations && { allocations: allocations.map((peer) => mesh.peerIdOf(peer)) }) }
-    const proposer = this.#proposer(signal)
+    const proposer = this.#proposer(asker)
     const vet: ChangeValidator = async (changed) => {
-      for (const [cid] of changed) await this.#requireReadable(cid, signal)
+      for (const [cid] of changed) await this.#requireReadable(cid, asker)
       await proposer.vet!(changed)
     }
     const importer = { ...proposer, vet, now: this.#clock.earliest }
-    yield* importIntoCell(importer, lines, changes, signal)
+    yield* importIntoCell(importer, lines, changes, asker.signal)
   }
 
   /** @throws {CodedError} E_CID_INVALID, and what fetching the way to it throws */
-  async cidOf(path: string, signal: AbortSignal): Promise<string> {
-    return pinCidOf(await this.#init.content.resolve(path, signal))
+  async cidOf(path: string, asker: Asker): Promise<string> {
+    return pinCidOf(await this.#init.content.resolve(path, asker))
   }
 
   /** A pin would make the data of a feature ordinary content, which its caller could then read. */
-  async #requireReadable(cid: string, signal: AbortSignal, isWhole = false): Promise<void> {
-    await this.#init.content.guardOf?.(signal)?.requireBelow(CID.parse(cid), { isWhole }, signal)
+  async #requireReadable(cid: string, asker: Asker, isWhole = false): Promise<void> {
+    await this.#init.content.guardOf?.(asker)?.requireBelow(CID.parse(cid), { isWhole }, asker.signal)
   }
 
   /** Every route, API and member changes the pinset through this, so that each is held to the rights of its caller. */
-  #proposer(signal: AbortSignal): Proposer {
-    const [{ cell, mesh, removals }, caller] = [this.#init, callerOf(signal)]
+  #proposer(asker: Asker): Proposer {
+    const [{ cell, mesh, removals }, caller] = [this.#init, asker.caller]
     return {
       cell,
       self: mesh.self,
@@ -221,7 +217,7 @@ export class AgreedPins {
       mayProlong: mayAccess(caller, 'pin.public', ALL_RESOURCES),
       async vet(changes) {
         requireOwnersRights(caller, changes)
-        if (isOfCall(signal)) await removals?.note(changes)
+        if (asker.caller !== NODE) await removals?.note(changes)
       },
     }
   }
@@ -237,7 +233,7 @@ export class AgreedPins {
   }
 }
 
-const lightClaimantOf = (signal: AbortSignal): string | undefined => (callerOf(signal) as LightCaller).claimant
+const lightClaimantOf = (asker: Asker): string | undefined => (asker.caller as LightCaller).claimant
 
 function notLocal(): CodedError {
   return new CodedError('E_NOT_IN_ROLE', 'a full node keeps only the pins that its cell has agreed on', {

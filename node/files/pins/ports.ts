@@ -3,6 +3,7 @@ import type { CID } from 'multiformats/cid'
 import type { CellState } from '../../mesh/cell/index.ts'
 import type { Content, GetBlock, FetchProblem } from '../content/index.ts'
 import type { HeldCounts } from './copies/count.ts'
+import type { Asker } from '../../base/http/caller.ts'
 
 /** What pins need of the cell. */
 export type PinCell = CellState
@@ -10,7 +11,7 @@ export type PinCell = CellState
 /** What pins need of the content service. */
 export interface PinContent extends Partial<Pick<Content, 'guardOf'>> {
   /** CID of `CID[/path]`; what is on the way is fetched. */
-  resolve(path: string, signal: AbortSignal): Promise<CID>
+  resolve(path: string, asker: Asker): Promise<CID>
   /**
    * Returns a block getter that remembers who has the blocks.
    *

@@ -4,6 +4,7 @@ import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import type { LocalPins } from '../content/index.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { isWorthKeeping, type CopyGuard } from './copies/guard.ts'
 import { isHeldEnough, isHeldWithout, pinnedCopies } from './copies/release.ts'
 import type { PinStatusDocument } from './schemas.ts'
@@ -405,16 +406,16 @@ export class Recovery {
   }
 
   /** @returns how many copies are tried again. @throws {CodedError} E_PIN_UNKNOWN, and what a holder refused with */
-  async run(path: string | undefined, { local }: { local: boolean }, signal: AbortSignal): Promise<number> {
+  async run(path: string | undefined, { local }: { local: boolean }, asker: Asker): Promise<number> {
     const { agreed, applied, cell, mesh } = this.#init
-    const pin = path === undefined ? undefined : await (local ? applied : agreed).pin(path, signal)
+    const pin = path === undefined ? undefined : await (local ? applied : agreed).pin(path, asker)
     const holders = pin?.allocations ?? seats(cell.tree).map(({ peerId }) => peerId)
     const isHere = pin === undefined || holders.includes(mesh.self)
     const here = isHere ? await this.#here(pin?.cid) : 0
     if (local) return here
     // A node that is away tries again by itself when it is back.
     const others = holders.filter((peerId) => peerId !== mesh.self && mesh.isConnected(peerId))
-    const elsewhere = await Promise.all(others.map((peerId) => this.#there(peerId, pin?.cid, signal)))
+    const elsewhere = await Promise.all(others.map((peerId) => this.#there(peerId, pin?.cid, asker.signal)))
     return elsewhere.reduce((sum, count) => sum + count, here)
   }
 

@@ -1,7 +1,7 @@
 import { askPins, type PinOp } from '../../../protocols/pins/index.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
-import { callerOf } from '../../base/http/call-signals.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { askCell, type AskRules, isOfCell, type PeerNode } from '../../mesh/membership/index.ts'
 import { claimantFor, withClaim, withoutClaims, type ClaimedPin } from './claims/claims.ts'
 import type { Content } from '../content/index.ts'
@@ -70,22 +70,22 @@ export class LightClientPins implements PinOperations {
     this.#init = init
   }
 
-  async add(path: string, { local, ...given }: PinOptions, signal: AbortSignal): Promise<PinDocument> {
-    if (local === true) return this.#init.own.add(path, given, signal)
+  async add(path: string, { local, ...given }: PinOptions, asker: Asker): Promise<PinDocument> {
+    if (local === true) return this.#init.own.add(path, given, asker)
     const { now = machineTime } = this.#init
     const request = pinRequestOf(given, now())
-    await this.#vet(path, signal, (pin, cid) => withClaim(pin, claimantFor(cid, request), request))
+    await this.#vet(path, asker, (pin, cid) => withClaim(pin, claimantFor(cid, request), request))
     const send = async ({ fileName, addedAt, ...others }: PinOptions): Promise<PinDocument> => {
       // The full node takes notes as metadata, which replaces what the pin has.
       const isNoted = others.added === undefined && (fileName ?? addedAt) !== undefined
-      const known = isNoted ? await this.findInCell(path, signal) : undefined
+      const known = isNoted ? await this.findInCell(path, asker) : undefined
       const notes = isNoted && askedMetadata(asNoted(given, now()), known && joinFileName(known), now())
-      return this.#askToPin(path, 'add', [path, { ...others, ...notes }], signal)
+      return this.#askToPin(path, 'add', [path, { ...others, ...notes }], asker)
     }
     return given.added === undefined ? send(given) : untilUpdated(send(given), () => send(asNoted(given, now())))
   }
 
-  async findInCell(path: string, signal: AbortSignal): Promise<PinDocument | undefined> {
+  async findInCell(path: string, { signal }: Asker): Promise<PinDocument | undefined> {
     return (await this.#init.ask('get', [path], signal).catch((error: unknown) => {
       // A node that may not read pins is still held to its own rights there.
       if (!/^E_(PIN_UNKNOWN|NAME_UNKNOWN|FORBIDDEN)$/.test(codeOf(error))) throw error
@@ -93,107 +93,102 @@ export class LightClientPins implements PinOperations {
   }
 
   /** The full node knows only this node, so the rights of a token that calls here are checked before it is asked. */
-  async #vet(path: string, signal: AbortSignal, change: (pin: ClaimedPin, cid: string) => ClaimedPin | undefined) {
-    const caller = callerOf(signal)
+  async #vet(path: string, asker: Asker, change: (pin: ClaimedPin, cid: string) => ClaimedPin | undefined) {
+    const caller = asker.caller
     if (caller.may === undefined) return
-    const found = await this.findInCell(path, signal)
+    const found = await this.findInCell(path, asker)
     if (found === undefined) return
     const pin = claimedPinOf(found)
     requireOwnersRights(caller, [[found.cid, pin, change(pin, found.cid)]])
   }
 
-  async #askToPin(
-    path: string,
-    op: 'add' | 'update',
-    args: readonly unknown[],
-    signal: AbortSignal,
-  ): Promise<PinDocument> {
+  async #askToPin(path: string, op: 'add' | 'update', args: readonly unknown[], asker: Asker): Promise<PinDocument> {
     const { ask, handovers, content } = this.#init
-    await content?.guardOf(signal)?.requireBelow(await content.resolve(path, signal), {}, signal)
-    const send = () => ask(op, args, signal) as Promise<PinDocument>
-    return handovers?.request(path, signal, send) ?? send()
+    await content?.guardOf(asker)?.requireBelow(await content.resolve(path, asker), {}, asker.signal)
+    const send = () => ask(op, args, asker.signal) as Promise<PinDocument>
+    return handovers?.request(path, asker.signal, send) ?? send()
   }
 
-  async *addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal) {
-    const { cid } = await this.add(path, options, signal)
+  async *addAndWait(path: string, options: PinOptions, wait: PinWait, asker: Asker) {
+    const { cid } = await this.add(path, options, asker)
     const local = options.local === true
-    yield* untilPinned(() => this.status(cid, { local }, signal), wait, signal)
+    yield* untilPinned(() => this.status(cid, { local }, asker), wait, asker.signal)
   }
 
-  async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
+  async remove(path: string, asker: Asker, which: PinRemoval = {}): Promise<PinRemovalDocument> {
     const { own, ask } = this.#init
     const there = async (): Promise<unknown> => {
-      await this.#vet(path, signal, (pin) => withoutClaims(pin, which))
+      await this.#vet(path, asker, (pin) => withoutClaims(pin, which))
       const { dropsVersions: _, ...asked } = which
-      return ask('remove', [path, asked], signal).catch((error: unknown) => {
+      return ask('remove', [path, asked], asker.signal).catch((error: unknown) => {
         if (which.name === undefined || codeOf(error) !== 'E_PARAMETER') throw error
         throw new CodedError('E_MEMBER_OUTDATED', 'the full node that was asked cannot remove one name of a pin yet', {
           hint: `upgrade the full nodes; \`kairos pin rm ${path}\` removes the content under all its names`,
         })
       })
     }
-    return (await orElse(() => own.remove(path, signal, which), there)) as PinRemovalDocument
+    return (await orElse(() => own.remove(path, asker, which), there)) as PinRemovalDocument
   }
 
-  async update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
+  async update(from: string, to: string, options: PinUpdate, asker: Asker): Promise<PinDocument> {
     const { own } = this.#init
     const asked = async (): Promise<unknown> => {
-      if (!options.keep) await this.#vet(from, signal, (pin) => withoutClaims(pin, options))
-      return this.#askToPin(to, 'update', [from, to, options], signal)
+      if (!options.keep) await this.#vet(from, asker, (pin) => withoutClaims(pin, options))
+      return this.#askToPin(to, 'update', [from, to, options], asker)
     }
-    return (await orElse(() => own.update(from, to, options, signal), asked)) as PinDocument
+    return (await orElse(() => own.update(from, to, options, asker), asked)) as PinDocument
   }
 
-  async list({ local, ...filter }: PinFilter, page: PinPage, signal: AbortSignal): Promise<PinListDocument> {
-    if (local === true) return this.#init.own.list(forReader(filter, callerOf(signal)), page, signal)
-    return (await this.#askForPage('list', filter, page, signal)) as PinListDocument
+  async list({ local, ...filter }: PinFilter, page: PinPage, asker: Asker): Promise<PinListDocument> {
+    if (local === true) return this.#init.own.list(forReader(filter, asker.caller), page, asker)
+    return (await this.#askForPage('list', filter, page, asker)) as PinListDocument
   }
 
-  async get(path: string, signal: AbortSignal): Promise<PinDocument> {
+  async get(path: string, asker: Asker): Promise<PinDocument> {
     const { own, ask } = this.#init
     return (await orElse(
-      () => own.get(path, signal),
-      () => ask('get', [path], signal),
+      () => own.get(path, asker),
+      () => ask('get', [path], asker.signal),
     )) as PinDocument
   }
 
-  async status(path: string, { local }: { local: boolean }, signal: AbortSignal): Promise<PinStatusDocument> {
+  async status(path: string, { local }: { local: boolean }, asker: Asker): Promise<PinStatusDocument> {
     const { own, ask } = this.#init
-    const here = (): Promise<PinStatusDocument> => own.status(path, { local: true }, signal)
+    const here = (): Promise<PinStatusDocument> => own.status(path, { local: true }, asker)
     if (local) return here()
-    return (await orElse(here, () => ask('status', [path], signal))) as PinStatusDocument
+    return (await orElse(here, () => ask('status', [path], asker.signal))) as PinStatusDocument
   }
 
   async statuses(
     { local: isOwn, ...filter }: PinFilter & { statuses?: readonly PinStatus[] },
     { local, waitMs: _waitMs, ...page }: PinPage & { local: boolean; waitMs?: number },
-    signal: AbortSignal,
+    asker: Asker,
   ): Promise<PinStatusListDocument> {
     if (local || isOwn === true)
-      return this.#init.own.statuses(forReader(filter, callerOf(signal)), { ...page, local: true }, signal)
-    return (await this.#askForPage('statuses', filter, page, signal)) as PinStatusListDocument
+      return this.#init.own.statuses(forReader(filter, asker.caller), { ...page, local: true }, asker)
+    return (await this.#askForPage('statuses', filter, page, asker)) as PinStatusListDocument
   }
 
-  #askForPage(op: 'list' | 'statuses', filter: PinFilter, page: PinPage, signal: AbortSignal): Promise<unknown> {
-    const ask = (given: object) => this.#init.ask(op, [given, short(page)], signal)
-    return untilUpdated(ask(forReader(filter, callerOf(signal))), () =>
+  #askForPage(op: 'list' | 'statuses', filter: PinFilter, page: PinPage, asker: Asker): Promise<unknown> {
+    const ask = (given: object) => this.#init.ask(op, [given, short(page)], asker.signal)
+    return untilUpdated(ask(forReader(filter, asker.caller)), () =>
       ask({ ...filter, features: undefined, withNames: undefined }),
     )
   }
 
-  async recover(path: string | undefined, { local }: { local: boolean }, signal: AbortSignal) {
+  async recover(path: string | undefined, { local }: { local: boolean }, asker: Asker) {
     const { own, ask } = this.#init
-    const here = (): Promise<{ recovered: number }> => own.recover(path, { local: true }, signal)
+    const here = (): Promise<{ recovered: number }> => own.recover(path, { local: true }, asker)
     const there = async (): Promise<{ recovered: number }> =>
-      (await ask('recover', [path ?? null, { local: false }], signal)) as { recovered: number }
+      (await ask('recover', [path ?? null, { local: false }], asker.signal)) as { recovered: number }
     if (local) return here()
     if (path !== undefined) return (await orElse(here, there)) as { recovered: number }
     const [mine, others] = [await here(), await there()]
     return { recovered: mine.recovered + others.recovered }
   }
 
-  verify(path: string, options: { repair: boolean }, signal: AbortSignal) {
-    return this.#init.own.verify(path, options, signal)
+  verify(path: string, options: { repair: boolean }, asker: Asker) {
+    return this.#init.own.verify(path, options, asker)
   }
 
   stale(): PinReads {

@@ -1,12 +1,10 @@
 import { z } from 'zod'
 import type { PinOp } from '../../../protocols/pins/index.ts'
-import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { isCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { callerWithin, holds, PIN_WRITERS, requireRight, type Limit, type Need } from '../../base/host/member-limit.ts'
 import { trackingChanges } from '../../base/http/call-changes.ts'
-import { withCaller } from '../../base/http/call-signals.ts'
-import type { Caller } from '../../base/http/caller.ts'
+import type { Asker, Caller } from '../../base/http/caller.ts'
 import { byLightNode } from './claims/claims.ts'
 import type { LightCaller } from './claims/light-claims.ts'
 import { movePin } from './copies/until-held.ts'
@@ -68,35 +66,35 @@ const ARGS = {
   stale: z.tuple([z.enum(['list', 'get', 'status', 'statuses']), z.array(z.unknown())]),
 } as const satisfies Record<PinOp, z.ZodType>
 
-type Serve<Pins> = (args: readonly unknown[], pins: Pins, signal: AbortSignal) => Promise<unknown>
+type Serve<Pins> = (args: readonly unknown[], pins: Pins, asker: Asker) => Promise<unknown>
 
 const READS: Readonly<Record<'list' | 'get' | 'status' | 'statuses', Serve<PinReads>>> = {
-  list: (args, pins, signal) => pins.list(...ARGS.list.parse(args), signal),
-  get: (args, pins, signal) => pins.get(...ARGS.get.parse(args), signal),
-  status: (args, pins, signal) => pins.status(...ARGS.status.parse(args), { local: false }, signal),
-  statuses(args, pins, signal) {
+  list: (args, pins, asker) => pins.list(...ARGS.list.parse(args), asker),
+  get: (args, pins, asker) => pins.get(...ARGS.get.parse(args), asker),
+  status: (args, pins, asker) => pins.status(...ARGS.status.parse(args), { local: false }, asker),
+  statuses(args, pins, asker) {
     const [given, where] = ARGS.statuses.parse(args)
-    return pins.statuses(given, { ...where, local: false }, signal)
+    return pins.statuses(given, { ...where, local: false }, asker)
   },
 }
 
 const SERVE: Readonly<Record<PinOp, Serve<PinOperations>>> = {
   ...READS,
-  status: (args, pins, signal) =>
-    Array.isArray(args[0]) ? ownCopies(pins, ...manyCids.parse(args), signal) : READS.status(args, pins, signal),
-  add: (args, pins, signal) => pins.add(...ARGS.add.parse(args), signal),
-  remove(args, pins, signal) {
+  status: (args, pins, asker) =>
+    Array.isArray(args[0]) ? ownCopies(pins, ...manyCids.parse(args), asker) : READS.status(args, pins, asker),
+  add: (args, pins, asker) => pins.add(...ARGS.add.parse(args), asker),
+  remove(args, pins, asker) {
     const [path, which] = ARGS.remove.parse(args)
-    return pins.remove(path, signal, { ...which, dropsVersions: true })
+    return pins.remove(path, asker, { ...which, dropsVersions: true })
   },
-  update: (args, pins, signal) => movePin(pins, ARGS.update.parse(args), signal),
-  stale(args, pins, signal) {
+  update: (args, pins, asker) => movePin(pins, ARGS.update.parse(args), asker),
+  stale(args, pins, asker) {
     const [op, given] = ARGS.stale.parse(args)
-    return READS[op](given, readsOf(pins, true), signal)
+    return READS[op](given, readsOf(pins, true), asker)
   },
-  recover(args, pins, signal) {
+  recover(args, pins, asker) {
     const [path, options] = ARGS.recover.parse(args)
-    return pins.recover(path ?? undefined, options, signal)
+    return pins.recover(path ?? undefined, options, asker)
   },
 }
 
@@ -127,7 +125,7 @@ export async function serveLightClient(
   requireRight(limit, rightsFor(op, args))
   const caller = callerOf(limit, peerId)
   try {
-    return await trackingChanges(() => SERVE[op](args, pins, withCaller(anySignal([signal]), caller)))
+    return await trackingChanges(() => SERVE[op](args, pins, { caller, signal, stale: false }))
   } catch (error) {
     if (!(error instanceof z.ZodError)) throw error
     throw new CodedError('E_PARAMETER', z.prettifyError(error).slice(0, 512))

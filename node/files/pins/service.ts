@@ -15,7 +15,6 @@ import { messageOf } from '../../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/index.ts'
 import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../../base/host/scheduler.ts'
 import { steadyClock, type WallClock } from '../../base/host/wall-clock.ts'
-import { callerOf } from '../../base/http/call-signals.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinImportLine, PinOperations, PinReads } from './types.ts'
 import type {
@@ -28,6 +27,7 @@ import type {
   PinWait,
 } from './schemas.ts'
 import type { Service } from '../../base/host/service.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { expireClaims } from './claims/agreed-claims.ts'
 import { actionsFor, claimedIn, forReader } from './claims/readers.ts'
@@ -275,69 +275,70 @@ export class NodePins implements PinOperations, Service {
     return unreadable !== undefined && (unreadable.length === 0 || isHeldWithout(seen, [mesh.self, ...unreadable]))
   }
 
-  add(path: string, options: PinOptions, signal: AbortSignal) {
-    return this.#agreed.add(path, options, signal)
+  add(path: string, options: PinOptions, asker: Asker) {
+    return this.#agreed.add(path, options, asker)
   }
 
-  async *addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal) {
-    const { cid } = await this.#agreed.add(path, options, signal)
-    const look = async (): Promise<PinStatusDocument> => this.#statusOf(await this.#agreed.pin(cid, signal), signal)
-    yield* untilPinned(look, wait, signal, this.doneSignal(cid))
+  async *addAndWait(path: string, options: PinOptions, wait: PinWait, asker: Asker) {
+    const { cid } = await this.#agreed.add(path, options, asker)
+    const look = async (): Promise<PinStatusDocument> =>
+      this.#statusOf(await this.#agreed.pin(cid, asker), asker.signal)
+    yield* untilPinned(look, wait, asker.signal, this.doneSignal(cid))
   }
 
   doneSignal(cid: string): AbortSignal | undefined {
     return this.#tracker.doneSignal(cid)
   }
 
-  remove(path: string, signal: AbortSignal, which?: PinRemoval) {
-    return this.#agreed.remove(path, signal, which)
+  remove(path: string, asker: Asker, which?: PinRemoval) {
+    return this.#agreed.remove(path, asker, which)
   }
 
-  update(from: string, to: string, options: PinUpdate, signal: AbortSignal) {
-    return this.#agreed.update(from, to, options, signal)
+  update(from: string, to: string, options: PinUpdate, asker: Asker) {
+    return this.#agreed.update(from, to, options, asker)
   }
 
-  list(filter: PinFilter, page: PinPage, signal: AbortSignal) {
-    return this.#agreed.list(this.#filterOf(filter, signal), page)
+  list(filter: PinFilter, page: PinPage, asker: Asker) {
+    return this.#agreed.list(this.#filterOf(filter, asker), page)
   }
 
-  #filterOf({ local, ...filter }: PinFilter, signal: AbortSignal): PinFilter {
-    return forReader(local === true ? { ...filter, allocatedTo: this.#init.mesh.self } : filter, callerOf(signal))
+  #filterOf({ local, ...filter }: PinFilter, asker: Asker): PinFilter {
+    return forReader(local === true ? { ...filter, allocatedTo: this.#init.mesh.self } : filter, asker.caller)
   }
 
   stale(): PinReads {
     const applied = this.#applied
     const pages = new StatusPages({ mesh: this.#init.mesh, agreed: applied, applied, observer: this.#observer })
     return {
-      list: (filter, page, signal) => applied.list(this.#filterOf(filter, signal), page),
-      get: (path, signal) => applied.get(path, signal),
-      status: (path, options, signal) => pages.status(path, options, signal),
-      statuses: (filter, page, signal) => pages.statuses(filter, page, signal),
+      list: (filter, page, asker) => applied.list(this.#filterOf(filter, asker), page),
+      get: (path, asker) => applied.get(path, asker),
+      status: (path, options, asker) => pages.status(path, options, asker),
+      statuses: (filter, page, asker) => pages.statuses(filter, page, asker),
       plan: (limit) => this.#plan(limit),
-      export: (signal) => applied.export(signal),
+      export: (asker) => applied.export(asker),
     }
   }
 
-  get(path: string, signal: AbortSignal) {
-    return this.#agreed.get(path, signal)
+  get(path: string, asker: Asker) {
+    return this.#agreed.get(path, asker)
   }
 
-  status(path: string, options: { local: boolean }, signal: AbortSignal) {
-    return this.#pages.status(path, options, signal)
+  status(path: string, options: { local: boolean }, asker: Asker) {
+    return this.#pages.status(path, options, asker)
   }
 
-  statuses(filter: StatusFilter, page: PinPage & { local: boolean }, signal: AbortSignal) {
-    return this.#pages.statuses(filter, page, signal)
+  statuses(filter: StatusFilter, page: PinPage & { local: boolean }, asker: Asker) {
+    return this.#pages.statuses(filter, page, asker)
   }
 
-  async recover(path: string | undefined, options: { local: boolean }, signal: AbortSignal) {
-    return { recovered: await this.#recovery.run(path, options, signal) }
+  async recover(path: string | undefined, options: { local: boolean }, asker: Asker) {
+    return { recovered: await this.#recovery.run(path, options, asker) }
   }
 
-  async *verify(path: string, { repair }: { repair: boolean }, signal: AbortSignal) {
-    const { cid } = await this.#agreed.pin(path, signal)
+  async *verify(path: string, { repair }: { repair: boolean }, asker: Asker) {
+    const { cid } = await this.#agreed.pin(path, asker)
     const get = this.#init.content.fetch([], { isRemote: true })
-    yield* this.#init.local.verify(CID.parse(cid), { repair, get, signal })
+    yield* this.#init.local.verify(CID.parse(cid), { repair, get, signal: asker.signal })
   }
 
   /** Resolves when this node knows what it is to hold, and has unpinned the rest. @throws {CodedError} E_NO_QUORUM */
@@ -380,12 +381,12 @@ export class NodePins implements PinOperations, Service {
     return { ...plan, names: namesOf(new Set(peers), (peerId) => this.#init.mesh.nameOf(peerId)) }
   }
 
-  export(signal: AbortSignal) {
-    return this.#agreed.export(signal)
+  export(asker: Asker) {
+    return this.#agreed.export(asker)
   }
 
-  import(lines: AsyncIterable<PinImportLine>, rewrite: PinRewrite, signal: AbortSignal) {
-    return this.#agreed.import(lines, rewrite, signal)
+  import(lines: AsyncIterable<PinImportLine>, rewrite: PinRewrite, asker: Asker) {
+    return this.#agreed.import(lines, rewrite, asker)
   }
 
   #statusOf(pin: AgreedPin, signal: AbortSignal): Promise<PinStatusDocument> {

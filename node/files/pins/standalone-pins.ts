@@ -21,6 +21,7 @@ import type {
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinImportLine, PinOperations } from './types.ts'
 import type { Service } from '../../base/host/service.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import type { Sublevel } from '../../base/storage/sublevel.ts'
 import type { Log } from '../../base/telemetry/log.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
@@ -36,7 +37,6 @@ import {
   withoutExpired,
   type ClaimedPin,
 } from './claims/claims.ts'
-import { callerOf } from '../../base/http/call-signals.ts'
 import { requireOwnersRights } from './claims/owners.ts'
 import { isHiddenBy, reservedFor } from './claims/readers.ts'
 import { claimDocumentOf, pinRequestOf, timeOf, pinCidOf } from './documents.ts'
@@ -136,9 +136,9 @@ export class OwnPins implements PinOperations, Service {
     return { ...trackedHealth(this.#tracker, this.#clock.now()), cell: undefined }
   }
 
-  async add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument> {
+  async add(path: string, options: PinOptions, asker: Asker): Promise<PinDocument> {
     refuseCopies(options)
-    const cid = pinCidOf(await this.#init.content.resolve(path, signal))
+    const cid = pinCidOf(await this.#init.content.resolve(path, asker))
     const period = beginPeriod(this.#clock)
     const asked = pinRequestOf(options, period.start)
     const change = (before: ClaimedPin | undefined): ClaimedPin => {
@@ -150,34 +150,39 @@ export class OwnPins implements PinOperations, Service {
       if (options.keepRecursive) refuseWeakening(cid, before, request)
       return withClaim(before, claimantFor(cid, request), request)
     }
-    const pin = await this.#change(cid, change, signal)
+    const pin = await this.#change(cid, change, asker)
     await period.note(cid, asked.expires)
     return this.#document(cid, pin!)
   }
 
-  async *addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal) {
-    const { cid } = await this.add(path, options, signal)
-    yield* untilPinned(() => this.status(cid, { local: true }, signal), wait, signal, this.#tracker.doneSignal(cid))
+  async *addAndWait(path: string, options: PinOptions, wait: PinWait, asker: Asker) {
+    const { cid } = await this.add(path, options, asker)
+    yield* untilPinned(
+      () => this.status(cid, { local: true }, asker),
+      wait,
+      asker.signal,
+      this.#tracker.doneSignal(cid),
+    )
   }
 
-  async remove(path: string, signal: AbortSignal, which: PinRemoval = {}): Promise<PinRemovalDocument> {
-    const { cid, pin } = await this.#known(path, signal)
+  async remove(path: string, asker: Asker, which: PinRemoval = {}): Promise<PinRemovalDocument> {
+    const { cid, pin } = await this.#known(path, asker)
     const left = await this.#change(
       cid,
       (before) => withoutOneName(before, which.name) ?? (before && withoutClaims(before, which)),
-      signal,
+      asker,
     )
     const remaining = left && { remaining: claimedOf(cid, left).claims.map(claimDocumentOf) }
     return { ...this.#document(cid, pin), ...remaining }
   }
 
-  async update(from: string, to: string, { keep, ...which }: PinUpdate, signal: AbortSignal): Promise<PinDocument> {
-    const { cid, pin } = await this.#known(from, signal)
-    const after = pinCidOf(await this.#init.content.resolve(to, signal))
+  async update(from: string, to: string, { keep, ...which }: PinUpdate, asker: Asker): Promise<PinDocument> {
+    const { cid, pin } = await this.#known(from, asker)
+    const after = pinCidOf(await this.#init.content.resolve(to, asker))
     if (after === cid) return this.#document(cid, pin)
     const source = claimedOf(cid, pin)
-    if (!keep) requireOwnersRights(callerOf(signal), [[cid, source, withoutClaims(source, which)]])
-    const moved = await this.#change(after, (target) => withMovedClaim(source, after, target, which), signal)
+    if (!keep) requireOwnersRights(asker.caller, [[cid, source, withoutClaims(source, which)]])
+    const moved = await this.#change(after, (target) => withMovedClaim(source, after, target, which), asker)
     if (!keep) await this.#change(cid, (before) => before && withoutClaims(before, which))
     return this.#document(after, moved!)
   }
@@ -187,20 +192,20 @@ export class OwnPins implements PinOperations, Service {
     return { pins: found.map(([cid, pin]) => this.#document(cid, pin)), next }
   }
 
-  async get(path: string, signal: AbortSignal): Promise<PinDocument> {
-    const { cid, pin } = await this.#known(path, signal)
+  async get(path: string, asker: Asker): Promise<PinDocument> {
+    const { cid, pin } = await this.#known(path, asker)
     return this.#document(cid, pin)
   }
 
-  async status(path: string, _options: { local: boolean }, signal: AbortSignal): Promise<PinStatusDocument> {
-    const { cid, pin } = await this.#known(path, signal)
+  async status(path: string, _options: { local: boolean }, asker: Asker): Promise<PinStatusDocument> {
+    const { cid, pin } = await this.#known(path, asker)
     return this.#status(cid, pin)
   }
 
   async statuses(
     { statuses, ...filter }: PinFilter & { statuses?: readonly PinStatus[] },
     page: PinPage,
-    _signal: AbortSignal,
+    _asker: Asker,
   ) {
     const { found, next } = await this.#page(filter, page)
     const seen = await Promise.all(found.map(([cid, pin]) => this.#status(cid, pin)))
@@ -209,16 +214,16 @@ export class OwnPins implements PinOperations, Service {
     return { statuses: seen.filter(isWanted), next }
   }
 
-  async recover(path: string | undefined, _options: { local: boolean }, signal: AbortSignal) {
+  async recover(path: string | undefined, _options: { local: boolean }, asker: Asker) {
     if (path === undefined) return { recovered: this.#tracker.recover() }
-    const { cid } = await this.#known(path, signal)
+    const { cid } = await this.#known(path, asker)
     return { recovered: this.#tracker.recover(cid) }
   }
 
-  async *verify(path: string, { repair }: { repair: boolean }, signal: AbortSignal) {
-    const { cid } = await this.#known(path, signal)
+  async *verify(path: string, { repair }: { repair: boolean }, asker: Asker) {
+    const { cid } = await this.#known(path, asker)
     const get = this.#init.content.fetch([], { isRemote: true })
-    yield* this.#init.local.verify(CID.parse(cid), { repair, get, signal })
+    yield* this.#init.local.verify(CID.parse(cid), { repair, get, signal: asker.signal })
   }
 
   async plan() {
@@ -229,24 +234,20 @@ export class OwnPins implements PinOperations, Service {
     for await (const [cid, pin] of this.#all()) yield ownRowOf(cid, pin)
   }
 
-  async *import(
-    lines: AsyncIterable<PinImportLine>,
-    _rewrite: PinRewrite,
-    signal: AbortSignal,
-  ): AsyncGenerator<PinImportRow> {
+  async *import(lines: AsyncIterable<PinImportLine>, _rewrite: PinRewrite, asker: Asker): AsyncGenerator<PinImportRow> {
     const totals = new ImportTotals()
     for await (const given of lines) {
-      signal.throwIfAborted()
-      const note = given.type === 'refused' ? given : await this.#import(given, signal)
+      asker.signal.throwIfAborted()
+      const note = given.type === 'refused' ? given : await this.#import(given, asker)
       totals.count(1, note === undefined ? [] : [note])
       if (note !== undefined) yield note
     }
     yield totals.end()
   }
 
-  async #import({ line, pin: row }: Extract<PinImportLine, { type: 'pin' }>, signal: AbortSignal) {
+  async #import({ line, pin: row }: Extract<PinImportLine, { type: 'pin' }>, asker: Asker) {
     try {
-      const cid = pinCidOf(await this.#init.content.resolve(row.cid, signal))
+      const cid = pinCidOf(await this.#init.content.resolve(row.cid, asker))
       const { replicationMin: _min, replicationMax: _max, ...oneCopy } = row
       let note: ImportNote | undefined
       await this.#change(
@@ -260,7 +261,7 @@ export class OwnPins implements PinOperations, Service {
           note = imported.note
           return imported.pin
         },
-        signal,
+        asker,
       )
       return note
     } catch (error) {
@@ -272,14 +273,14 @@ export class OwnPins implements PinOperations, Service {
   #change(
     cid: string,
     change: (before: ClaimedPin | undefined) => ClaimedPin | undefined,
-    call?: AbortSignal,
+    asker?: Asker,
   ): Promise<OwnPin | undefined> {
     return this.#changing.run(cid, undefined, async () => {
       const known = await this.#find(cid)
       const before = known && claimedOf(cid, known)
       const after = change(before)
       if (after === before) return known
-      if (call !== undefined) requireOwnersRights(callerOf(call), [[cid, before, after]])
+      if (asker !== undefined) requireOwnersRights(asker.caller, [[cid, before, after]])
       const pin = after && ownPinOf(cid, after, this.#clock.now())
       await (pin === undefined ? this.#drop(cid) : this.#put(cid, pin))
       return pin
@@ -313,8 +314,8 @@ export class OwnPins implements PinOperations, Service {
     return bytes && ownPinCodec.decode(bytes)
   }
 
-  async #known(path: string, signal: AbortSignal): Promise<{ cid: string; pin: OwnPin }> {
-    const cid = pinCidOf(await this.#init.content.resolve(path, signal))
+  async #known(path: string, asker: Asker): Promise<{ cid: string; pin: OwnPin }> {
+    const cid = pinCidOf(await this.#init.content.resolve(path, asker))
     const pin = await this.#find(cid)
     if (pin !== undefined) return { cid, pin }
     throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, {

@@ -2,7 +2,7 @@ import { CID } from 'multiformats/cid'
 import { seats, sleeps, type AgreedPin } from '../../../consensus/cell-state/index.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
-import { callerOf } from '../../base/http/call-signals.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { forReader } from './claims/readers.ts'
 import type { PinFilter, PinPage } from './routes.ts'
 import type { PinStatus, PinStatusDocument, PinStatusListDocument, PinCopy } from './schemas.ts'
@@ -43,15 +43,15 @@ export class StatusPages {
     this.#init = init
   }
 
-  async status(path: string, options: Observing, signal: AbortSignal): Promise<PinStatusDocument> {
+  async status(path: string, options: Observing, asker: Asker): Promise<PinStatusDocument> {
     const { agreed, applied, observer } = this.#init
-    return observer.status(await (options.local ? applied : agreed).pin(path, signal), options, signal)
+    return observer.status(await (options.local ? applied : agreed).pin(path, asker), options, asker.signal)
   }
 
   async statuses(
     { statuses, ...given }: StatusFilter,
     { local, waitMs = ASK_MS, ...page }: PinPage & Omit<Observing, 'isContinued'>,
-    signal: AbortSignal,
+    asker: Asker,
   ): Promise<PinStatusListDocument> {
     const isHere = local || given.local === true
     const filter = isHere ? this.#here(given) : given
@@ -61,15 +61,19 @@ export class StatusPages {
     const limit = statuses === undefined ? page.limit : Math.max(page.limit, FILTER_STEP)
     for (let { after } = page; ;) {
       const step = { ...page, limit, ...(after !== undefined && { after }) }
-      const { found, cursors, next } = await (local ? applied : agreed).page(forReader(filter, callerOf(signal)), step)
-      const documents = await observer.statuses(found, { local, waitMs, isContinued: after !== undefined }, signal)
+      const { found, cursors, next } = await (local ? applied : agreed).page(forReader(filter, asker.caller), step)
+      const documents = await observer.statuses(
+        found,
+        { local, waitMs, isContinued: after !== undefined },
+        asker.signal,
+      )
       for (const [at, document] of documents.entries()) {
         if (!isOneOf(document, statuses)) continue
         if (seen.length === page.limit) return { statuses: seen, next: cursors[at - 1] ?? after! }
         seen.push(document)
       }
       if (next === null || seen.length === page.limit || performance.now() > endsAt) return { statuses: seen, next }
-      signal.throwIfAborted()
+      asker.signal.throwIfAborted()
       after = next
     }
   }

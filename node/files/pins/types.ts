@@ -18,6 +18,7 @@ import type {
   RepairPlanDocument,
 } from './schemas.ts'
 import type { Addition, AddPinRow } from './schemas.ts'
+import type { Asker } from '../../base/http/caller.ts'
 
 /**
  * The operations on a node's pinset. On a full node that is the agreed pinset of its cell; on a node that is in no cell
@@ -32,26 +33,26 @@ export interface PinOperations {
    * @param path - CID, or CID/path, which is resolved first
    * @throws {CodedError} E_CID_INVALID, E_PIN_SHORT with the shortfall named, E_NO_QUORUM, E_OUTCOME_UNKNOWN, E_STATE_FULL
    */
-  add(path: string, options: PinOptions, signal: AbortSignal): Promise<PinDocument>
+  add(path: string, options: PinOptions, asker: Asker): Promise<PinDocument>
   /** As `add`, then one document whenever something changed, until `wait.copies` copies are pinned. @throws {CodedError} as `untilPinned` */
   /** Only on a light node. It asks the cell even if this node has a pin of its own, for a check of a token's rights. */
-  findInCell?(path: string, signal: AbortSignal): Promise<PinDocument | undefined>
-  addAndWait(path: string, options: PinOptions, wait: PinWait, signal: AbortSignal): AsyncIterable<PinStatusDocument>
+  findInCell?(path: string, asker: Asker): Promise<PinDocument | undefined>
+  addAndWait(path: string, options: PinOptions, wait: PinWait, asker: Asker): AsyncIterable<PinStatusDocument>
   /** Ends a claim, and unpins the content if it was the last. @throws {CodedError} E_PIN_UNKNOWN */
-  remove(path: string, signal: AbortSignal, which?: PinRemoval): Promise<PinRemovalDocument>
+  remove(path: string, asker: Asker, which?: PinRemoval): Promise<PinRemovalDocument>
   /** Pins `to` with the options of `from`; `from` is unpinned in the same step unless `keep`. People use `movePin`. @throws E_PIN_UNKNOWN */
-  update(from: string, to: string, options: PinUpdate, signal: AbortSignal): Promise<PinDocument>
+  update(from: string, to: string, options: PinUpdate, asker: Asker): Promise<PinDocument>
   /** One page in the order that was asked for; never loads all. */
-  list(filter: PinFilter, page: PinPage, signal: AbortSignal): Promise<PinListDocument>
+  list(filter: PinFilter, page: PinPage, asker: Asker): Promise<PinListDocument>
   /** Returns one pin. @throws {CodedError} E_PIN_UNKNOWN */
-  get(path: string, signal: AbortSignal): Promise<PinDocument>
+  get(path: string, asker: Asker): Promise<PinDocument>
   /** Observed status of one pin at every node that it is allocated to; with `local` at this node alone. */
-  status(path: string, options: Observing, signal: AbortSignal): Promise<PinStatusDocument>
+  status(path: string, options: Observing, asker: Asker): Promise<PinStatusDocument>
   /** As `status` of one page of pins; `statuses` keeps those that have a copy in one of these. */
   statuses(
     filter: PinFilter & { statuses?: readonly PinStatus[] },
     page: PinPage & Omit<Observing, 'isContinued'>,
-    signal: AbortSignal,
+    asker: Asker,
   ): Promise<PinStatusListDocument>
   /**
    * Tries again at once what failed, at every node that is to hold it and is there, or with `local` at this one alone; all
@@ -60,19 +61,19 @@ export interface PinOperations {
    * @returns how many copies
    * @throws {CodedError} E_PIN_UNKNOWN, and why a node did not try again
    */
-  recover(path: string | undefined, options: { local: boolean }, signal: AbortSignal): Promise<{ recovered: number }>
+  recover(path: string | undefined, options: { local: boolean }, asker: Asker): Promise<{ recovered: number }>
   /** Reads every block of a pin here, checks its hash; `repair` fetches what is damaged or missing from other copies. */
-  verify(path: string, options: { repair: boolean }, signal: AbortSignal): AsyncIterable<VerifyRow>
+  verify(path: string, options: { repair: boolean }, asker: Asker): AsyncIterable<VerifyRow>
   /** What repair and rebalance would move now, nothing is changed. */
   plan(limit?: number): Promise<RepairPlanDocument & Named>
   /** Every pin, oldest first, as it goes into a file. */
-  export(signal: AbortSignal): AsyncIterable<PinExportRow>
+  export(asker: Asker): AsyncIterable<PinExportRow>
   /**
    * In batches; what is there already is changed, but never kept for a shorter time. A line that came as `refused` is passed on and counted.
    *
    * @returns rows that were refused, and the total at the end
    */
-  import(lines: AsyncIterable<PinImportLine>, rewrite: PinRewrite, signal: AbortSignal): AsyncIterable<PinImportRow>
+  import(lines: AsyncIterable<PinImportLine>, rewrite: PinRewrite, asker: Asker): AsyncIterable<PinImportRow>
   /** The same reads without a quorum. Absent where no read needs one. */
   stale?(): PinReads
 }
@@ -105,11 +106,7 @@ export interface PinningContentOperations extends Omit<ContentOperations, 'add'>
    * If `options.pin` is set, the rows are followed by the outcome of the pin of each root, which is each path without
    * `/`.
    */
-  add(
-    entries: AsyncIterable<AddEntry>,
-    options: PinningAddOptions,
-    signal: AbortSignal,
-  ): AsyncIterable<AddRow | AddPinRow>
+  add(entries: AsyncIterable<AddEntry>, options: PinningAddOptions, asker: Asker): AsyncIterable<AddRow | AddPinRow>
 }
 
 export interface PinningAddOptions extends AddOptions {

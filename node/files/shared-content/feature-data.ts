@@ -14,7 +14,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { Caller } from '../../base/http/caller.ts'
+import { ownWork, type Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand, mayAccess } from '../../base/http/rights.ts'
 import { isOfCell } from '../../mesh/membership/index.ts'
 import { followedLinks, isInline, isLeaf, traverse, type DataGuard, type GetBlock } from '../content/index.ts'
@@ -206,7 +206,8 @@ export class FeatureData {
   async #guardsOnLight(reader: Reader, cid: CID): Promise<Guard[]> {
     const { content, pins, api } = this.#node
     const own =
-      (await content.local.get(cid)) && (await pins?.operations.get(`${cid}`, api.stopping).catch(() => undefined))
+      (await content.local.get(cid)) &&
+      (await pins?.operations.get(`${cid}`, ownWork(api.stopping)).catch(() => undefined))
     const asked = (await this.#mayWithhold(reader)) ? await this.#asked.of(cid) : []
     return [...(own ? guardsOf(claimedPinOf(own)) : []), ...asked].map((by) => ({ by }))
   }

@@ -28,12 +28,12 @@ const MAX_SUPPLIERS = 8
 
 export function create(node: NodeContext): RunningFeature<SharedContent> {
   const [access, featureData] = [new Access(node), new FeatureData(node)]
-  const share: SharedContent['share'] = async (params, signal) => {
+  const share: SharedContent['share'] = async (params, asker) => {
     // The full node knows only the rights of a light node, and not those of its caller.
-    if (params.share.some((word) => word !== 'none')) await requireMayGive(node, params.cid, signal)
+    if (params.share.some((word) => word !== 'none')) await requireMayGive(node, params.cid, asker)
     return node.cellState === undefined
-      ? (await callCell(node, sharePin, params, { signal })).audience
-      : setPinShare(node, params, signal)
+      ? (await callCell(node, sharePin, params, { signal: asker.signal })).audience
+      : setPinShare(node, params, asker.signal)
   }
   return {
     start: () => access.scopes.start(),
@@ -61,10 +61,10 @@ export function create(node: NodeContext): RunningFeature<SharedContent> {
       servePeer(findPinned, ({ params: { root, blocks } }) =>
         Promise.all(blocks.map(node.content.local.pinnedBeside(root))),
       ),
-      serve(sharePin, async ({ params, caller, signal }) => {
+      serve(sharePin, async ({ params, caller, asker }) => {
         if (params.confirm && !mayConfirm(caller))
           throw new CodedError('E_FORBIDDEN', 'only the owner may confirm that content is shared')
-        return { audience: [...(await share(params, signal))] }
+        return { audience: [...(await share(params, asker))] }
       }),
     ],
   }

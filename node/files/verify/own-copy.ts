@@ -2,6 +2,7 @@ import { CID } from 'multiformats/cid'
 import { backoffMs } from '../../../protocols/shared/backoff.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import type { CopyCheck } from './routes.ts'
 
 /** After a repair, the pin is walked again before it counts as a copy. The check waits so long for that. */
@@ -51,7 +52,8 @@ async function untilPinned({ content: { local }, operations }: NodeContext, root
     const state = (await local.get(root))?.state
     if (state === undefined || (state === 'pinned' && !local.isTracing)) return
     // The blocks are back, so a pin that has just failed need not wait for its next attempt.
-    if (state === 'failed') await operations.pins.recover(`${root}`, { local: true }, signal).catch(() => undefined)
+    if (state === 'failed')
+      await operations.pins.recover(`${root}`, { local: true }, ownWork(signal)).catch(() => undefined)
     await sleep(backoffMs(round, 20, 1000), signal)
   }
 }

@@ -5,6 +5,7 @@ import { LinkedAbort } from '../../../protocols/shared/linked-abort.ts'
 import { Semaphores } from '../../../protocols/shared/semaphore.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import { serve } from '../../base/http/serve.ts'
 import { streamCell, streamNode } from '../../mesh/calls/index.ts'
@@ -23,13 +24,13 @@ export function create(node: NodeContext): RunningFeature {
   const tenants = new Semaphores(1)
   return {
     handlers: [
-      serve(verifyCopies, ({ params, signal }) => checkAll(node, params.path, signal)),
+      serve(verifyCopies, ({ params, asker }) => checkAll(node, params.path, asker)),
       servePeer(verifyOwnCopy, ({ params, signal }) => checkOwnCopy(node, params.cid, signal)),
-      servePeer(verifyHostedCopies, async function* ({ params: { cid }, signal }, { cell }) {
+      servePeer(verifyHostedCopies, async function* ({ params: { cid }, signal, asker }, { cell }) {
         await requireKeptFor(node, cid, cell)
         const leave = await tenants.take(cell, signal)
         try {
-          const status = await node.operations.pins.status(cid, { local: false }, signal)
+          const status = await node.operations.pins.status(cid, { local: false }, asker)
           yield* merged((until) => checksInCell(node, status, until), signal)
         } finally {
           leave()
@@ -47,11 +48,11 @@ async function requireKeptFor({ cellState, membership }: NodeContext, cid: strin
   throw new CodedError('E_PIN_UNKNOWN', `${membership.self.cell} keeps no copy of this content for ${tenant}`)
 }
 
-async function* checkAll(node: NodeContext, path: string, signal: AbortSignal): Checks {
-  const status = await node.operations.pins.status(path, { local: false }, signal)
+async function* checkAll(node: NodeContext, path: string, asker: Asker): Checks {
+  const status = await node.operations.pins.status(path, { local: false }, asker)
   const atHosts = (until: AbortSignal): Checks[] =>
     (status.hosts ?? []).map(({ host }) => checkAtHost(node, status.cid, host, until))
-  yield* merged((until) => [...checksInCell(node, status, until), ...atHosts(until)], signal)
+  yield* merged((until) => [...checksInCell(node, status, until), ...atHosts(until)], asker.signal)
 }
 
 function checksInCell(node: NodeContext, { cid, copies }: PinStatusDocument, signal: AbortSignal): Checks[] {

@@ -6,7 +6,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
 import { good, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import type { Asker, QueryAnswer } from '../../base/host/query-topic.ts'
+import type { QueryAsker, QueryAnswer } from '../../base/host/query-topic.ts'
 import { labelsAt, listOwnRoster } from '../../mesh/cell/index.ts'
 
 /** The checks read the disk, so questions that follow each other closely share one run. */
@@ -26,7 +26,7 @@ export function createAnswers(node: Node): Record<string, QueryAnswer> {
     last = run
     return run.findings
   }
-  const answer = (rows: (isOwn: boolean, cid: unknown, asker: Asker) => Promise<unknown[]>): QueryAnswer =>
+  const answer = (rows: (isOwn: boolean, cid: unknown, asker: QueryAsker) => Promise<unknown[]>): QueryAnswer =>
     async function* ({ cid, [BRIEF]: brief }, asker) {
       const isOwn = brief === undefined && asker.isOutsider !== true
       yield* await rows(isOwn, cid, asker).catch((cause: unknown) => {
@@ -110,7 +110,7 @@ export function doctorRows(findings: readonly Finding[], isOwn: boolean): object
 }
 
 /** The block is read, but not fetched. A node that lacks it has no row, and neither has one that does not share it. */
-async function blockRows(node: Node, text: string, isOwn: boolean, { peer }: Asker): Promise<object[]> {
+async function blockRows(node: Node, text: string, isOwn: boolean, { peer }: QueryAsker): Promise<object[]> {
   if (!isCid(text))
     throw new CodedError('E_PARAMETER', 'the topic block needs a CID', { hint: 'kairos query block CID[/path]' })
   const [{ content }, cid] = [node, parseCid(text)]

@@ -5,7 +5,7 @@ import { roleSchema } from '../../../protocols/admission/names.ts'
 import { MAX_CONDITIONS, MAX_LABELS } from './conditions.ts'
 import { MAX_NODES, QUERY } from './endpoint.ts'
 import { declaredTable } from '../../base/host/catalog.ts'
-import type { Asker, QueryAnswer } from '../../base/host/query-topic.ts'
+import type { QueryAsker, QueryAnswer } from '../../base/host/query-topic.ts'
 
 const texts = (most: number) => z.array(z.string().min(1).max(200)).min(1).max(most).exactOptional()
 
@@ -152,6 +152,6 @@ declare module '../../base/host/node-context.ts' {
       filter?: QueryFilter,
     ): AsyncIterable<QueryRow>
     /** This node's answer to a query. It is empty if this node's role does not run the topic's feature. */
-    answersOf(topic: string, params?: Parameters<QueryAnswer>[0], asker?: Asker): AsyncIterable<unknown>
+    answersOf(topic: string, params?: Parameters<QueryAnswer>[0], asker?: QueryAsker): AsyncIterable<unknown>
   }
 }

@@ -6,7 +6,7 @@ import type { RunningFeature } from '../../base/host/feature.ts'
 import { NOBODY, requireRight } from '../../base/host/member-limit.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { mayAsk, type QueryDeclaration } from '../../base/host/query-topic.ts'
-import type { Caller } from '../../base/http/caller.ts'
+import type { Asker, Caller } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
@@ -53,12 +53,12 @@ export function create(node: NodeContext): RunningFeature {
     stop: () => protocol.stop(),
     answers: createAnswers(node),
     serveRoutes: ({ listQueryTopics, queryMesh }: typeof routes) => [
-      serve(queryMesh, ({ params, caller, signal }) => {
+      serve(queryMesh, ({ params, caller, asker }) => {
         const extra = caller.may === undefined ? {} : paramsOfToken(caller, params)
         // A mistake is refused here, instead of by every node.
         parseConditions(params.what, params.where ?? [])
         parseLabels(params.label ?? [])
-        return present(params.what, params, () => ask(node, params, extra, signal), node.clock.now)
+        return present(params.what, params, () => ask(node, params, extra, asker), node.clock.now)
       }),
       serve(listQueryTopics, () => ({
         topics: Object.entries(declared).map(([name, { params = [] }]) => ({
@@ -93,14 +93,14 @@ async function* ask(
   { operations, content }: NodeContext,
   given: Params,
   extra: object,
-  signal: AbortSignal,
+  asker: Asker,
 ): AsyncGenerator<QueryRow> {
   const { what, where, label, allRows, history, after, from, limit } = given
   let { cid } = given
   if (what === 'block') {
     if (cid === undefined)
       throw new CodedError('E_PARAMETER', 'the topic block needs a CID', { hint: 'kairos query block CID[/path]' })
-    if (!isCid(cid)) cid = (await content.resolve(cid, signal)).toString()
+    if (!isCid(cid)) cid = (await content.resolve(cid, asker)).toString()
   }
   const entries = Object.entries({ history, cid, after, from, limit, ...extra }).filter(
     ([, value]) => value !== undefined,
@@ -112,7 +112,13 @@ async function* ask(
     allRows: allRows ?? (isRanked && declaredTable('queries')[what]?.cursor !== undefined),
     ofRoster: true,
   }
-  yield* operations.query(what, targetOf(given), signal, Object.fromEntries(entries) as Record<string, string>, filter)
+  yield* operations.query(
+    what,
+    targetOf(given),
+    asker.signal,
+    Object.fromEntries(entries) as Record<string, string>,
+    filter,
+  )
 }
 
 function targetOf({ what, peer, peers, role, label, all, cell, nodes, afterNode: after }: Params): QueryTarget {

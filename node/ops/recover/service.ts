@@ -7,6 +7,7 @@ import { memberId } from '../../../protocols/shared/peer-id.ts'
 import type { Diagnosis, RunningFeature } from '../../base/host/feature.ts'
 import { warning } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import type { ParamsOf } from '../../base/http/route.ts'
 import { serve } from '../../base/http/serve.ts'
@@ -37,9 +38,9 @@ export function create(node: NodeContext): RunningFeature<Diagnosis> {
   if (node.cell !== undefined) node.content.local.listExpected(() => exports.listRoots())
   const steps = {
     keep: async () => node.cell?.generations.overrule(),
-    import: (signal: AbortSignal) => exports.import(signal),
+    import: (asker: Asker) => exports.import(asker),
     discard: () => exports.discard(),
-    folders: (signal: AbortSignal) => giveFoldersNewKey(node, signal),
+    folders: ({ signal }: Asker) => giveFoldersNewKey(node, signal),
     forget: () => forget(node),
   }
   let isSettled = false
@@ -60,7 +61,7 @@ export function create(node: NodeContext): RunningFeature<Diagnosis> {
         return facts ? lineOf(facts.meshId, termsOf(facts, facts.chain.underWay?.without ?? [])) : null
       }),
       serve(trustKey, ({ params }) => trust(node, params)),
-      serve(takeStep, async ({ params, signal }) => ({ notes: (await steps[params.step](signal)) ?? [] })),
+      serve(takeStep, async ({ params, asker }) => ({ notes: (await steps[params.step](asker)) ?? [] })),
     ],
     checks: async () => [
       ...(await exports.describe()).exports.map((one) => warning('export', describeExport(one), adviseOnExport(one))),

@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { glyphFiles, readGlyph } from './glyph-files.ts'
 import type { GlyphAudience, GlyphDocument } from './routes.ts'
 import type { Glyphs } from './service.ts'
@@ -13,22 +14,22 @@ export async function addIncluded(
   node: NodeContext,
   glyphs: Glyphs,
   share: GlyphAudience | undefined,
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<GlyphDocument[]> {
   const taken = new Set<string>()
-  for await (const { name } of glyphs.find({}, signal)) taken.add(folded(name))
+  for await (const { name } of glyphs.find({}, asker)) taken.add(folded(name))
   const addFile = async (path: string, content: AsyncIterable<Uint8Array>): Promise<string> => {
     async function* entries() {
       yield { path, content }
     }
     let cid = ''
-    for await (const row of node.content.add(entries(), { wrapWithDirectory: false }, signal))
+    for await (const row of node.content.add(entries(), { wrapWithDirectory: false }, asker))
       if ('cid' in row) cid = row.cid
     return cid
   }
   const add = async (file: string): Promise<GlyphDocument[]> => {
     const draft = await readGlyph(file, addFile)
-    return taken.has(folded(draft.name)) ? [] : [await glyphs.add(draft, share, signal)]
+    return taken.has(folded(draft.name)) ? [] : [await glyphs.add(draft, share, asker)]
   }
   return (await Promise.all((await glyphFiles(fileURLToPath(FOLDER))).map(add))).flat()
 }

@@ -1,6 +1,7 @@
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import type { Offer } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import { grantsOn, readsOf } from '../../files/pins/index.ts'
 
 const PAGE = 1000
@@ -13,7 +14,7 @@ export async function listOffered({ cellState, operations, api }: NodeContext): 
     const { pins, next } = await readsOf(operations.pins, true).list(
       { metadata: { type: 'glyph' } },
       page,
-      api.stopping,
+      ownWork(api.stopping),
     )
     const { tree } = cellState!
     for (const { cid, name } of pins)

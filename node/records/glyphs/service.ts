@@ -14,6 +14,7 @@ import {
   type PinDocument,
 } from '../../files/pins/index.ts'
 import { requireRight } from '../../base/host/member-limit.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { serve } from '../../base/http/serve.ts'
 import { folded, wordsOf } from '../../base/text/words.ts'
 import { blockOf, checkIsGlyph, glyphIn, guidanceIn, isSigned, signed } from './block.ts'
@@ -49,17 +50,17 @@ export function create(node: NodeContext): RunningFeature {
   const glyphs = new Glyphs(node)
   return {
     handlers: [
-      serve(listGlyphs, ({ params, signal }) => glyphs.find(params, signal)),
-      serve(getGlyph, async ({ params: { path }, signal }) => {
-        const cid = await node.content.resolve(path, signal)
+      serve(listGlyphs, ({ params, asker }) => glyphs.find(params, asker)),
+      serve(getGlyph, async ({ params: { path }, signal, asker }) => {
+        const cid = await node.content.resolve(path, asker)
         return glyphs.document(cid, await glyphs.read(cid, signal))
       }),
       serve(addIncludedGlyphs, async (call) => ({
-        added: await (await import('./included.ts')).addIncluded(node, glyphs, call.params.share, call.signal),
+        added: await (await import('./included.ts')).addIncluded(node, glyphs, call.params.share, call.asker),
       })),
-      serve(addGlyph, ({ params: { glyph, replaces, share }, signal }) => {
-        if (replaces === undefined) return glyphs.add(glyph, share, signal)
-        if (share === undefined) return glyphs.update(replaces, glyph, signal)
+      serve(addGlyph, ({ params: { glyph, replaces, share }, asker }) => {
+        if (replaces === undefined) return glyphs.add(glyph, share, asker)
+        if (share === undefined) return glyphs.update(replaces, glyph, asker)
         throw new CodedError('E_PARAMETER', 'a new version has the audience of the version before', {
           hint: 'leave out `share`, and change the audience with `kairos glyph share`',
         })
@@ -91,14 +92,14 @@ export class Glyphs {
     return this.#node.content.fetching({ isImpatient: true })(cid, signal)
   }
 
-  async add(draft: GlyphDraft, share: GlyphAudience | undefined, signal: AbortSignal): Promise<GlyphDocument> {
+  async add(draft: GlyphDraft, share: GlyphAudience | undefined, asker: Asker): Promise<GlyphDocument> {
     if (draft.signature !== undefined && !isSigned(draft))
       throw new CodedError('E_GLYPH_SIGNATURE', `${draft.name} was changed after its author had signed it`, {
         hint: 'publish a new version with `kairos glyph update`, or remove its author and signature to add it as your own',
       })
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, draft.version ?? 1)
     const before = await this.#node.operations.pins
-      .get(`${(await blockOf(glyph)).cid}`, signal)
+      .get(`${(await blockOf(glyph)).cid}`, asker)
       .catch((error: unknown) => (codeOf(error) === 'E_PIN_UNKNOWN' ? undefined : Promise.reject(error)))
     const { membership } = this.#node
     const isShared = share === undefined ? isSharedIn(before) : share === 'mesh'
@@ -106,9 +107,9 @@ export class Glyphs {
     if (share === 'mesh' || isShared !== isSharedIn(before))
       for (const right of ['glyph.write', 'pin.write'])
         requireRight(membership.limitOf(membership.self.peerId), [right])
-    return this.#keep(glyph, isShared, signal, async (cid) => {
-      await this.#pin(cid, glyph, { others: before?.metadata ?? {}, isShared }, signal)
-      const reason = await waitForCopy(this.#node.operations.pins, cid, signal)
+    return this.#keep(glyph, isShared, asker.signal, async (cid) => {
+      await this.#pin(cid, glyph, { others: before?.metadata ?? {}, isShared }, asker)
+      const reason = await waitForCopy(this.#node.operations.pins, cid, asker.signal)
       if (reason === undefined) return
       throw new CodedError('E_TIMEOUT', `${glyph.name} is added, but no member holds it: ${reason}`, {
         hint: `keep this node running until \`kairos pin status ${cid}\` shows a copy`,
@@ -117,25 +118,25 @@ export class Glyphs {
   }
 
   /** Unpins the old glyph only when the new one is held, so an interrupted update can be repeated. */
-  async update(path: string, draft: GlyphDraft, signal: AbortSignal): Promise<GlyphDocument> {
+  async update(path: string, draft: GlyphDraft, asker: Asker): Promise<GlyphDocument> {
     const { pins } = this.#node.operations
-    const before = await pins.get(path, signal)
-    const { version } = await this.read(CID.parse(before.cid), signal)
+    const before = await pins.get(path, asker)
+    const { version } = await this.read(CID.parse(before.cid), asker.signal)
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, version + 1, before.cid)
     const isShared = isSharedIn(before)
-    return this.#keep(glyph, isShared, signal, async (cid) => {
+    return this.#keep(glyph, isShared, asker.signal, async (cid) => {
       if (cid === before.cid)
         throw new CodedError('E_INVALID_INPUT', `${before.name} already has this content, so nothing changed`)
       // Only the glyph's claim moves. A pin that only the owner claims lists no claims.
       const which =
         before.claims?.some(({ kind }) => kind.endsWith('glyph')) === true ? { claim: 'glyph' as const } : {}
-      await pins.update(before.cid, cid, { keep: true, ...which }, signal)
-      await this.#pin(cid, glyph, { others: before.metadata, isShared }, signal)
-      await releaseFor(pins, { from: before.cid, to: cid, ...which }, signal)
+      await pins.update(before.cid, cid, { keep: true, ...which }, asker)
+      await this.#pin(cid, glyph, { others: before.metadata, isShared }, asker)
+      await releaseFor(pins, { from: before.cid, to: cid, ...which }, asker)
     })
   }
 
-  async *find({ text = '', name = '', harmony, stale }: Search, signal: AbortSignal): AsyncGenerator<GlyphRow> {
+  async *find({ text = '', name = '', harmony, stale }: Search, asker: Asker): AsyncGenerator<GlyphRow> {
     const filter = { metadata: harmony === undefined ? TYPE : { harmony: harmonyKey(harmony), ...TYPE } }
     const words = wordsOf(text)
     const limit = words.length === 0 ? PAGE : READ_PAGE
@@ -144,12 +145,12 @@ export class Glyphs {
       const { pins, next } = await readsOf(this.#node.operations.pins, stale).list(
         filter,
         { limit, ...(after !== undefined && { after }) },
-        signal,
+        asker,
       )
       const named = pins.filter((pin) => folded(pin.name).includes(folded(name)))
-      const late = anySignal([signal, AbortSignal.timeout(READ_TIMEOUT_MS)])
+      const late = anySignal([asker.signal, AbortSignal.timeout(READ_TIMEOUT_MS)])
       const rows = await Promise.all(named.map((pin) => this.#rowWith(words, pin, late)))
-      signal.throwIfAborted()
+      asker.signal.throwIfAborted()
       yield* rows.filter((row) => row !== undefined)
       after = next ?? undefined
     } while (after !== undefined)
@@ -209,7 +210,7 @@ export class Glyphs {
     cid: string,
     glyph: Glyph,
     { others, isShared }: { others: Record<string, string>; isShared: boolean },
-    signal: AbortSignal,
+    asker: Asker,
   ): Promise<PinDocument> {
     const { name, symbol, harmony, breath, version } = glyph
     const {
@@ -228,6 +229,6 @@ export class Glyphs {
       ...(harmony !== undefined && { harmony: harmonyKey(harmony) }),
       ...(breath !== undefined && { breath: breathText(breath) }),
     }
-    return this.#node.operations.pins.add(cid, { name, metadata }, signal)
+    return this.#node.operations.pins.add(cid, { name, metadata }, asker)
   }
 }

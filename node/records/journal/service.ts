@@ -186,7 +186,7 @@ function createUpkeep(node: NodeContext, running: RunningJournal): (signal: Abor
 async function snapshot(
   node: NodeContext,
   running: RunningJournal,
-  { params, signal }: Call<ParamsOf<typeof routes.takeSnapshot>>,
+  { params, asker }: Call<ParamsOf<typeof routes.takeSnapshot>>,
 ) {
   const [{ journal }, { note, record }] = [running, params]
   const { origin, store } = journal
@@ -196,7 +196,7 @@ async function snapshot(
   const [entry] = await store.read(state.index)
   const taken = { origin, index: state.index, entry: entry!, ...known, note: params.shareNote ? params.note : '' }
   try {
-    const pinned = await (await node.load(pinnedMemory)).pinSnapshot(taken, signal)
+    const pinned = await (await node.load(pinnedMemory)).pinSnapshot(taken, asker)
     journal.say({ kind: 'event', type: SNAPSHOT_BLOCK, data: { index: state.index, cid: pinned.cid ?? null } })
     await journal.settled()
     return { ...state, ...pinned }

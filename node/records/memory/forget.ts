@@ -3,7 +3,7 @@ import { execute, isMemoryPin, pinOf } from '../../../consensus/cell-state/index
 import { isCid, parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { asOwnWork, callerOf } from '../../base/http/call-signals.ts'
+import { ownWork, type Asker } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import { isAway, listOwnRoster } from '../../mesh/cell/index.ts'
@@ -23,16 +23,10 @@ export async function forget(
   node: NodeContext,
   text: string,
   isDryRun: boolean,
-  call: AbortSignal,
+  { caller, signal }: Asker,
 ): Promise<Forgetting> {
   if (!isCid(text)) throw new CodedError('E_CID_INVALID', `"${text}" is not a CID`, { hint: 'copy all of it' })
-  const [cid, cell, journals, signal] = [
-    `${parseCid(text).toV1()}`,
-    node.cellState!,
-    node.use(journal),
-    asOwnWork(call),
-  ]
-  const caller = callerOf(call)
+  const [cid, cell, journals] = [`${parseCid(text).toV1()}`, node.cellState!, node.use(journal)]
   const self = caller.subject === undefined ? caller.peer?.peerId : undefined
   if (self === undefined) demand(caller, 'memory.forget', ALL_RESOURCES)
   await cell.read()
@@ -58,7 +52,7 @@ export async function forget(
   const key = memoryKeyOf(writer, time, index)
   await execute(cell, memoryForget, { key })
   await journals.erase([key])
-  if (isMemoryPin(pinOf(cell.tree, cid))) await node.operations.pins.remove(cid, signal).catch(ignoreUnpinned)
+  if (isMemoryPin(pinOf(cell.tree, cid))) await node.operations.pins.remove(cid, ownWork(signal)).catch(ignoreUnpinned)
   await sealRemarks(node, { addsNew: false }, signal)
   return document
 }

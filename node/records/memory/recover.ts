@@ -5,6 +5,7 @@ import { execute, pinOf } from '../../../consensus/cell-state/index.ts'
 import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
 import type { DocumentOf } from '../../base/http/route.ts'
 import type { Handler } from '../../base/http/serve.ts'
@@ -220,7 +221,7 @@ async function pinSnapshots(
     }
     try {
       if (!isPinned)
-        await withBlocks(node, async (put) => pinMemory(node, await put(cid.code, bytes), 'snapshot', signal))
+        await withBlocks(node, async (put) => pinMemory(node, await put(cid.code, bytes), 'snapshot', ownWork(signal)))
     } catch (error) {
       signal.throwIfAborted()
       refusals.unshift(`not all snapshots were pinned, so repeat the command: ${messageOf(error)}`)

@@ -4,6 +4,7 @@ import { sha256 } from 'multiformats/hashes/sha2'
 import { MEMORY_PIN_NAME } from '../../../consensus/cell-state/index.ts'
 import { CodedError, codeOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ownWork, type Asker } from '../../base/http/caller.ts'
 import type { Lease } from '../../files/content/index.ts'
 import { identityOf, type Identity } from '../../base/age/age-keys.ts'
 import type { PinDocument } from '../../files/pins/index.ts'
@@ -64,7 +65,7 @@ export async function* listPins(
 ): AsyncGenerator<PinDocument> {
   for (let after: string | null | undefined; after !== null && cellState !== undefined;) {
     const filter = { name: `kairos-memory:${start}`, withMemory: true } as const
-    const page = await operations.pins.stale!().list(filter, { limit: 1000, ...(after && { after }) }, signal)
+    const page = await operations.pins.stale!().list(filter, { limit: 1000, ...(after && { after }) }, ownWork(signal))
     yield* page.pins.filter(({ name }) => MEMORY_PIN_NAME.test(name))
     after = page.next
   }
@@ -132,13 +133,8 @@ export async function prepareKeys(
   return { key, recipients: [key.recipient, ...recovery], locator, further }
 }
 
-export function pinMemory(
-  { operations }: NodeContext,
-  cid: CID,
-  what: string,
-  signal: AbortSignal,
-): Promise<PinDocument> {
-  return operations.pins.add(`${cid}`, memoryPinOptions(what), signal)
+export function pinMemory({ operations }: NodeContext, cid: CID, what: string, asker: Asker): Promise<PinDocument> {
+  return operations.pins.add(`${cid}`, memoryPinOptions(what), asker)
 }
 
 export function memoryPinOptions(what: string): { name: string; metadata: Record<string, string> } {
@@ -154,7 +150,7 @@ export async function pinRoot(
   const { recipients, locator, further } = await prepareKeys(node)
   const bytes = encodeRoot({ level, locator, stretches, ...(further.length > 0 && { further }) }, keys, recipients)
   await withBlocks(node, async (put) =>
-    pinMemory(node, await put(dagCbor.code, bytes), formatMonth(stretches[0]!.times[1]), signal),
+    pinMemory(node, await put(dagCbor.code, bytes), formatMonth(stretches[0]!.times[1]), ownWork(signal)),
   )
 }
 

@@ -6,6 +6,7 @@ import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { orUndefined } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import { decrypt, encrypt } from '../../base/age/age.ts'
 import type { Identity } from '../../base/age/age-keys.ts'
 import { copiesOf, waitForCopy, type PinDocument } from '../../files/pins/index.ts'
@@ -135,7 +136,7 @@ export async function sealRemarks(
   }
   // The next sealing finds the texts of the other blocks twice, and drops the older block then.
   for (const { pin } of isHeld ? replaced.filter(mayGo) : [])
-    await node.operations.pins.remove(pin.cid, signal).catch(ignoreUnpinned)
+    await node.operations.pins.remove(pin.cid, ownWork(signal)).catch(ignoreUnpinned)
 }
 
 async function pinBlock(
@@ -149,7 +150,7 @@ async function pinBlock(
   const { name, metadata } = memoryPinOptions(formatMonth(timeIn(remarks.at(-1)![0])))
   const options = { name, metadata: { ...metadata, ...REMARKS_PART } }
   const pin = await withBlocks(node, async (put) =>
-    node.operations.pins.add(`${await put(dagCbor.code, bytes)}`, options, signal),
+    node.operations.pins.add(`${await put(dagCbor.code, bytes)}`, options, ownWork(signal)),
   )
   return pin.cid
 }

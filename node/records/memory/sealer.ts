@@ -4,6 +4,7 @@ import { execute, isMemoryPin, memberOf, pinOf } from '../../../consensus/cell-s
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
+import { ownWork } from '../../base/http/caller.ts'
 import { pinHosting } from '../../files/pins/index.ts'
 import { checkStored, copiesOf } from '../../files/pins/index.ts'
 import { Coverage, findWriter, journal, type Part } from '../journal/index.ts'
@@ -184,7 +185,7 @@ export class Sealer {
       const hosts = settings.hosts.filter((host) => copiesOf(cell.tree, pin.cid).some((copy) => copy.host === host))
       if (!heirs.every((heir) => safe.has(heir) && hosts.every((host) => isHeldAt(heir.pin.cid, host)))) isDone = false
       else if (isMemoryPin(pinOf(cell.tree, pin.cid)))
-        await node.operations.pins.remove(pin.cid, signal).catch(ignoreUnpinned)
+        await node.operations.pins.remove(pin.cid, ownWork(signal)).catch(ignoreUnpinned)
     }
     try {
       for (const group of merges) {
@@ -204,7 +205,7 @@ export class Sealer {
 
   async #isSafe({ pin: { cid } }: OpenRoot, signal: AbortSignal): Promise<boolean> {
     const { operations, membership } = this.#node
-    const status = await operations.pins.status(cid, { local: false }, signal).catch(ignoreUnpinned)
+    const status = await operations.pins.status(cid, { local: false }, ownWork(signal)).catch(ignoreUnpinned)
     if (status === undefined || status.pinned < Math.max(1, status.replicationMin)) return false
     const holders = status.copies.flatMap((copy) => (copy.status === 'pinned' ? copy.peerId : []))
     return (
@@ -232,7 +233,7 @@ export class Sealer {
       await (
         await node.load(pinHosting)
       )
-        .place(pin.cid, { add, end }, signal)
+        .place(pin.cid, { add, end }, ownWork(signal))
         .catch(ignoreUnpinned)
         .catch((error: unknown) => failures.push(error))
       signal.throwIfAborted()

@@ -55,7 +55,7 @@ export function create(node: NodeContext): RunningFeature<PinnedMemory> {
           .run({ seals: true, tidies: false }, anySignal([signal, AbortSignal.timeout(SEAL_FIRST_MS)]))
           .catch(() => undefined),
       keepByDefault: () => sealer.change({}, true),
-      pinSnapshot: (taken, signal) => pinSnapshot(node, taken, signal),
+      pinSnapshot: (taken, asker) => pinSnapshot(node, taken, asker),
     },
     tasks: node.cellState ? [{ name: 'seal memory', ...PACE, run: tick }] : [],
     checks: async () => (readSettings(node) ? [check(last ?? (await survey(stopping.signal)), sealer.problem)] : []),
@@ -76,8 +76,8 @@ export function create(node: NodeContext): RunningFeature<PinnedMemory> {
           hint: 'run `kairos memory keep`',
         })
       }),
-      serve(route.forgetMemory, async ({ params: { cid, dryRun }, signal }) => {
-        const document = await sealer.exclusively(signal, () => forget(requireFull(node), cid, dryRun, signal))
+      serve(route.forgetMemory, async ({ params: { cid, dryRun }, signal, asker }) => {
+        const document = await sealer.exclusively(signal, () => forget(requireFull(node), cid, dryRun, asker))
         // The hosts get the blocks that have replaced those with the text.
         if (!dryRun) void Promise.resolve(tick(stopping.signal)).catch(() => undefined)
         return document

@@ -4,7 +4,7 @@ import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { sign } from '../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
-import { callerOf } from '../../base/http/call-signals.ts'
+import type { Asker } from '../../base/http/caller.ts'
 import { ALL_RESOURCES, demand } from '../../base/http/rights.ts'
 import { isCellAway, waitForCopy } from '../../files/pins/index.ts'
 import { notInCell } from '../../mesh/cell/index.ts'
@@ -16,7 +16,7 @@ import { memoryPinOptions, pinMemory, withBlocks } from './roots.ts'
 export async function pinSnapshot(
   node: NodeContext,
   { entry, ...taken }: TakenSnapshot,
-  signal: AbortSignal,
+  asker: Asker,
 ): ReturnType<PinnedMemory['pinSnapshot']> {
   const body = {
     v: 1,
@@ -30,17 +30,17 @@ export async function pinSnapshot(
   try {
     await withBlocks(node, async (put) => {
       await put(cid.code, bytes)
-      demand(callerOf(signal), 'pin.write', ALL_RESOURCES)
+      demand(asker.caller, 'pin.write', ALL_RESOURCES)
       try {
         requireCell(node)
-        await pinMemory(node, cid, 'snapshot', signal)
+        await pinMemory(node, cid, 'snapshot', asker)
       } catch (error) {
         if (!isCellAway(error)) throw error
-        await node.pins?.deferred.keep(`${cid}`, memoryPinOptions('snapshot'), signal)
+        await node.pins?.deferred.keep(`${cid}`, memoryPinOptions('snapshot'), asker)
         throw new CodedError(codeOf(error), `${messageOf(error)}; this node keeps the snapshot, and pins it later`)
       }
     })
-    const reason = await waitForCopy(node.operations.pins, `${cid}`, signal)
+    const reason = await waitForCopy(node.operations.pins, `${cid}`, asker.signal)
     return { cid: `${cid}`, isPinned: reason === undefined, ...(reason !== undefined && { reason }) }
   } catch (error) {
     return { cid: `${cid}`, isPinned: false, reason: messageOf(error) }

@@ -1,5 +1,6 @@
 import { fromSorted, pathTo, root } from '../../../consensus/cell-state/index.ts'
 import { versionsIn } from '../../../consensus/light/name-proof.ts'
+import { ownWork } from '../../../node/base/http/caller.ts'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { CellState } from '../../../node/mesh/cell/types.ts'
 import { agreedNames } from '../../../node/files/pins/marks/name-readers.ts'
@@ -35,8 +36,8 @@ export async function benchNames(): Promise<Report> {
   const { signal } = new AbortController()
   return {
     figures: [
-      await timed('first page of `name ls`', '≤ 50', 100, () => own.page({ limit: 100 }, () => true, signal)),
-      await timed('resolving a name', '≤ 1', 10_000, (turn) => own.history(nameAt(turn), signal)),
+      await timed('first page of `name ls`', '≤ 50', 100, () => own.page({ limit: 100 }, () => true, ownWork(signal))),
+      await timed('resolving a name', '≤ 1', 10_000, (turn) => own.history(nameAt(turn), ownWork(signal))),
       await timed('proving a name and checking the proof', undefined, 1_000, prove),
       await timed('refusing a name that there is not, with the nearest', undefined, 100, mistype),
     ],

@@ -7,6 +7,7 @@ import type { Content, ContentInit } from '../../../node/files/content/index.ts'
 import type { AddRow } from '../../../node/app/start/operations.ts'
 import { MemorySublevel } from '../storage/memory-sublevel.ts'
 import { startLibp2p, type TestLibp2p, type TestLibp2pOptions } from '../network/libp2p-pair.ts'
+import { ownWork } from '../../../node/base/http/caller.ts'
 
 export interface ContentNode {
   libp2p: TestLibp2p
@@ -67,7 +68,7 @@ export interface TestFile {
 /** Adds files (and, without bytes, directories) and returns the rows, the root last. */
 export async function addFiles(node: ContentNode, files: TestFile[], wrapWithDirectory = false): Promise<AddRow[]> {
   const entries = files.map(({ path, bytes }) => (bytes === undefined ? { path } : { path, content: stream(bytes) }))
-  return collectAll(node.content.add(stream(...entries), { wrapWithDirectory }, new AbortController().signal))
+  return collectAll(node.content.add(stream(...entries), { wrapWithDirectory }, ownWork(new AbortController().signal)))
 }
 
 /** The code of the error that `work` fails with; fails itself when it does not. */

@@ -3,8 +3,7 @@ import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { callerWithin } from '../../../node/base/host/member-limit.ts'
 import { steadyClock } from '../../../node/base/host/wall-clock.ts'
-import { withCaller } from '../../../node/base/http/call-signals.ts'
-import { OWNER, type Caller } from '../../../node/base/http/caller.ts'
+import { OWNER, type Asker, type Caller } from '../../../node/base/http/caller.ts'
 import { CellNames } from '../../../node/files/names/cell-names.ts'
 import { changing } from '../../../node/files/names/changes.ts'
 import { VersionsOfPins } from '../../../node/files/names/pin-versions.ts'
@@ -29,7 +28,11 @@ export const LIMITED = {
   claimant: byLightNode(LIGHT),
 }
 
-export const signalOf = (caller: Caller = OWNER): AbortSignal => withCaller(new AbortController().signal, caller)
+export const askerOf = (caller: Caller = OWNER): Asker => ({
+  caller,
+  signal: new AbortController().signal,
+  stale: false,
+})
 
 export class NamesCell {
   readonly machine = new NameState()
@@ -145,7 +148,8 @@ export class NamesMember {
   }
 
   call(route, params, caller: Caller = OWNER) {
-    return this.#handlers.find((one) => one.route === route).answer({ params, caller, signal: signalOf(caller) })
+    const asker = askerOf(caller)
+    return this.#handlers.find((one) => one.route === route).answer({ params, ...asker, asker })
   }
 
   /** Runs a task as its scheduler would: only if it says that it has work. */

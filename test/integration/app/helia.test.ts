@@ -10,6 +10,7 @@ import { kairosHere, runHere } from '../../helpers/here.ts'
 import { ROOT } from '../../helpers/kairos.ts'
 import { endpointOf } from '../../helpers/keys/etcd-client.ts'
 import { eventually, LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { ownWork } from '../../../node/base/http/caller.ts'
 
 describe('the Helia of an embedded node', function () {
   this.timeout(2 * LONGEST_START_MS)
@@ -122,7 +123,7 @@ describe('the Helia of an embedded node', function () {
       expect(codes).to.eql(['no error', 'no error', 'E_PIN_EXISTS', 'no error', 'no error'])
       await own.pins.setMetadata(cid, { ...(await own.pins.get(cid)).metadata, c: 'd' })
       expect(await helia.pins.get(cid)).to.deep.include({ depth: Infinity, metadata: { a: 'b', c: 'd' } })
-      await full.node.operations.pins.add(`${cid}`, { expiresInSeconds: 3600 }, new AbortController().signal)
+      await full.node.operations.pins.add(`${cid}`, { expiresInSeconds: 3600 }, ownWork(new AbortController().signal))
       expect(await add()).to.equal('E_PIN_EXISTS')
     }
   })
@@ -139,16 +140,20 @@ describe('the Helia of an embedded node', function () {
       expect(await direct).to.be.oneOf(['first', 'AlreadyPinnedError'])
       expect((await helia.pins.get(cid)).depth).to.equal(Infinity)
       const late = () =>
-        light.node.operations.pins.add(`${cid}`, { mode: 'direct', keepRecursive: true }, new AbortController().signal)
+        light.node.operations.pins.add(
+          `${cid}`,
+          { mode: 'direct', keepRecursive: true },
+          ownWork(new AbortController().signal),
+        )
       expect(await codeOf(late)).to.equal('E_PIN_EXISTS')
     }
   })
 
   it('keeps a pin recursive that is made after the Kubo API has checked a direct one', async () => {
     const [cid, { pins }] = [await dagCbor(helia).add({ race: 'kubo' }), full.node.operations]
-    const { mock: lookup } = mock.method(pins, 'get', (path, signal) => {
+    const { mock: lookup } = mock.method(pins, 'get', (path, asker) => {
       lookup.restore()
-      return pins.get(path, signal).finally(() => light.node.operations.pins.add(`${cid}`, {}, signal))
+      return pins.get(path, asker).finally(() => light.node.operations.pins.add(`${cid}`, {}, asker))
     })
     const { url, token } = await endpointOf(stage.path('full'))
     const request = { method: 'POST', headers: { authorization: `Bearer ${token}` } }
@@ -160,7 +165,7 @@ describe('the Helia of an embedded node', function () {
   it('neither removes nor changes a pin that only a name claims', async () => {
     const cid = await dagCbor(helia).add({ followed: true })
     await kairos('full', 'name', 'set', 'site', `${cid}`)
-    await full.node.operations.pins.add(`${cid}`, { follows: 'site' }, new AbortController().signal)
+    await full.node.operations.pins.add(`${cid}`, { follows: 'site' }, ownWork(new AbortController().signal))
     for (const work of [() => Array.fromAsync(helia.pins.rm(cid)), () => helia.pins.setMetadata(cid, {})])
       expect(await codeOf(work)).to.equal('E_HELIA_UNSUPPORTED')
   })

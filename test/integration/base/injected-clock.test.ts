@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { createLog, loadConfig, resolvePaths, startNode } from '../../../node/index.ts'
 import { kairosHere } from '../../helpers/here.ts'
 import { LONGEST_START_MS, Stage } from '../../helpers/processes.ts'
+import { ownWork } from '../../../node/base/http/caller.ts'
 
 /** After 10 minutes a founder takes its genesis for a used one, and waits for members that it may have forgotten. */
 const AHEAD_MS = 300_000
@@ -31,7 +32,7 @@ describe('a node with an injected clock', () => {
       }
       expect(operations.coherenceHistory({ limit: 1 })[0].time).to.be.at.least(started)
       const cid = await kairos('add', '-q', '--pin', '--for', '1d', '-')
-      const { pins } = await operations.pins.list({}, { limit: 100 }, new AbortController().signal)
+      const { pins } = await operations.pins.list({}, { limit: 100 }, ownWork(new AbortController().signal))
       expect(Date.parse(pins.find((pin) => pin.cid === cid).expires)).to.be.at.least(started + DAY_MS)
     } finally {
       await node.stop()

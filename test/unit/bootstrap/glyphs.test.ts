@@ -4,6 +4,7 @@ import type { PlacedNode } from '../../../bootstrap/local-mesh/prepare.ts'
 import { fakeOperations } from '../../helpers/api/fake-operations.ts'
 import { inFull } from '../../helpers/in-full.ts'
 import { fakeNode } from '../../helpers/node-directory.ts'
+import { ownWork } from '../../../node/base/http/caller.ts'
 
 describe('glyphs of the local mesh', () => {
   const { signal } = new AbortController()
@@ -13,7 +14,7 @@ describe('glyphs of the local mesh', () => {
     const list = async () => ({ pins, next: null }) as unknown as ReturnType<typeof operations.list>
     const add: typeof operations.add = (path, options, signal) => {
       calls.push(options.name ?? '')
-      return operations.add(path, options, signal)
+      return operations.add(path, options, ownWork(signal))
     }
     const node = await fakeNode({ pins: { ...operations, list, add } })
     try {
@@ -25,7 +26,7 @@ describe('glyphs of the local mesh', () => {
   }
 
   inFull.it('are pinned where there is none, and not where there are some, which may have been changed', async () => {
-    const [pin] = (await fakeOperations().pins.list({}, { limit: 1 }, signal)).pins
+    const [pin] = (await fakeOperations().pins.list({}, { limit: 1 }, ownWork(signal))).pins
     expect(await pinnedWhere([pin!])).to.deep.equal([])
     expect(await pinnedWhere([]))
       .to.have.length(12)

@@ -2,6 +2,7 @@ import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { identity } from 'multiformats/hashes/identity'
 import { heldPins, keyOfHolder } from '../../../node/files/du/held.ts'
+import { ownWork } from '../../../node/base/http/caller.ts'
 
 /** Lists the holders of each pin on a node without a cell. */
 async function holdersOf(described: object[]): Promise<string[][]> {
@@ -15,7 +16,7 @@ async function holdersOf(described: object[]): Promise<string[][]> {
   }
   const list = async (_filter, page) => ({ pins: pageOf(page), next: pageOf(page).at(page.limit - 1)?.cid ?? null })
   const node = { operations: { pins: { list } }, content: { local: { list: async (page) => pageOf(page) } } }
-  const held = await Array.fromAsync(heldPins(node, AbortSignal.any([])))
+  const held = await Array.fromAsync(heldPins(node, ownWork(AbortSignal.any([]))))
   return held.map(({ holders }) => holders.map(keyOfHolder))
 }
 

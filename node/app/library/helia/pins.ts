@@ -7,7 +7,7 @@ import type { Audience } from '../../../base/host/audience.ts'
 import { sharedContent } from '../../../files/shared-content/index.ts'
 import { holds } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { OWNER } from '../../../base/http/caller.ts'
+import { OWNER, ownWork } from '../../../base/http/caller.ts'
 import {
   isLeaf,
   traverse,
@@ -57,14 +57,14 @@ export function createPins(node: NodeContext, audience: Audience, elsewhere: Pin
       let after: string | null | undefined
       while (after !== null) {
         signal.throwIfAborted()
-        const page = await pins.list({}, { limit: 1000, ...(after && { after }) }, signal)
+        const page = await pins.list({}, { limit: 1000, ...(after && { after }) }, ownWork(signal))
         yield* page.pins.map(toPin)
         after = page.next
       }
     },
     async get(cid, { signal = NEVER } = {}) {
       signal.throwIfAborted()
-      return toPin(await pins.get(cid.toString(), signal).catch(nameUnknown))
+      return toPin(await pins.get(cid.toString(), ownWork(signal)).catch(nameUnknown))
     },
     async isPinned(cid, { signal = NEVER } = {}) {
       signal.throwIfAborted()
@@ -77,9 +77,9 @@ export function createPins(node: NodeContext, audience: Audience, elsewhere: Pin
       signal.throwIfAborted()
       requireText(metadata)
       const path = cid.toString()
-      const pin = await pins.get(path, signal).catch(nameUnknown)
+      const pin = await pins.get(path, ownWork(signal)).catch(nameUnknown)
       if (findClaim(pin, ['owner']) === undefined) refuseOthers('change', pin)
-      const isOwn = role === 'light' && (await pins.status(path, { local: true }, signal).catch(ignoreUnknown))
+      const isOwn = role === 'light' && (await pins.status(path, { local: true }, ownWork(signal)).catch(ignoreUnknown))
       await api.call(addPin, { path, metadata, ...(isOwn && { local: true }) }, { caller: OWNER, signal })
     },
   }
@@ -112,7 +112,7 @@ async function* add(
       if ('rows' in answer) for await (const _status of answer.rows);
       // The program is the owner, but a library such as OrbitDB also pins the blocks that other cells send it.
       const wanted = { cid: path, share: [...audience], confirm: true, checkLinks: true }
-      if (audience.length > 0) await (await node.load(sharedContent)).share(wanted, signal)
+      if (audience.length > 0) await (await node.load(sharedContent)).share(wanted, ownWork(signal))
       if ((await node.content.local.get(cid.toV1())) === undefined) await elsewhere.add(cid, fetched)
       return fetched
     })
@@ -128,7 +128,7 @@ async function* add(
 }
 
 function find({ operations }: NodeContext, cid: CID, signal: AbortSignal): Promise<PinDocument | undefined> {
-  return operations.pins.get(cid.toString(), signal).catch(ignoreUnknown)
+  return operations.pins.get(cid.toString(), ownWork(signal)).catch(ignoreUnknown)
 }
 
 /** Fetches a DAG before it is pinned, so that missing content fails the call and leaves no pin behind. */
@@ -157,7 +157,8 @@ async function refuseLoss(
   const mayRead = holds(node.membership.self.allow, ['pin.read'])
   if (!mayRead && mode === 'recursive') return
   // The own pin of a light node would hide that of its cell, which is the one that changes.
-  const pin = await ((mayRead && node.operations.pins.findInCell?.(cid.toString(), signal)) || find(node, cid, signal))
+  const pin = await ((mayRead && node.operations.pins.findInCell?.(cid.toString(), ownWork(signal))) ||
+    find(node, cid, signal))
   const claim = pin && findClaim(pin, ['owner'])
   const refuse = (how: string): never => {
     throw new CodedError('E_PIN_EXISTS', `${cid} is already pinned ${how}`, { hint: 'remove that pin first' })

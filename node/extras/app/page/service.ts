@@ -63,9 +63,9 @@ export async function previewContent(
   content: Pick<ContentOperations, 'cat' | 'stat'>,
   call: Call<{ path: string }>,
 ): Promise<Reply> {
-  const { params, signal } = call
-  const { cid, size } = await content.stat(params.path, signal, { shallow: true })
-  return preview(call, { size, version: cid, read: (offset, length) => content.cat(cid, { offset, length }, signal) })
+  const { params, asker } = call
+  const { cid, size } = await content.stat(params.path, asker, { shallow: true })
+  return preview(call, { size, version: cid, read: (offset, length) => content.cat(cid, { offset, length }, asker) })
 }
 
 /** A code is good for signing in, and for nothing else. */

@@ -128,7 +128,7 @@ async function askAll(context: Context, call: Asking): Promise<route.Verdict> {
 }
 
 /** Stores a question with its answers and its result as a JSON file, and pins that with the caller's rights. */
-async function pinQuestion({ node, cell }: Context, question: route.Question, { params, caller, signal }: Asking) {
+async function pinQuestion({ node, cell }: Context, question: route.Question, { params, asker }: Asking) {
   const { name } = params
   const script = collectives.get(cell.tree, name)?.code
   async function* content(): AsyncGenerator<Uint8Array> {
@@ -138,8 +138,8 @@ async function pinQuestion({ node, cell }: Context, question: route.Question, { 
     yield { path: '', content: content() }
   }
   let path = ''
-  for await (const { cid } of node.content.add(entries(), { wrapWithDirectory: false }, signal)) path = cid
-  await node.api.call(addPin, { path, name: `${name} ${question.time}` }, { caller, signal })
+  for await (const { cid } of node.content.add(entries(), { wrapWithDirectory: false }, asker)) path = cid
+  await node.api.call(addPin, { path, name: `${name} ${question.time}` }, asker)
   return path
 }
 

@@ -4,9 +4,8 @@ import { requestOf } from '../../../../consensus/cell-state/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { asOwnWork } from '../../../base/http/call-signals.ts'
 import { demand, mayAccess } from '../../../base/http/rights.ts'
-import type { Caller } from '../../../base/http/caller.ts'
+import { ownWork, type Caller } from '../../../base/http/caller.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import { callNode } from '../../../mesh/calls/index.ts'
 import { Gate } from '../../sensing/gates/index.ts'
@@ -89,11 +88,8 @@ export function changeHandlers(parts: Parts): Handler[] {
   const { node } = parts
   const cell = node.cellState!
   return [
-    serve(runJob, async ({ params, caller, signal }) => {
-      const { id, spec, terms, parsed } = await submissionOf(node, await withWholeAfter(parts, params), {
-        caller,
-        signal,
-      })
+    serve(runJob, async ({ params, caller, signal, asker }) => {
+      const { id, spec, terms, parsed } = await submissionOf(node, await withWholeAfter(parts, params), asker)
       const used = new Set([parsed.program, parsed.stdin, ...Object.values(parsed.inputs)])
       const kept = params.keep.filter((cid) => used.has(cid) && mayAccess(caller, 'pin.write', cid))
       const rerun = params.rerun || (await hasLostResult(node, jobs.get(cell.tree, id), signal))
@@ -115,9 +111,9 @@ export function readHandlers(parts: Parts): Handler[] {
   const { node, jobStore, roster } = parts
   const cell = node.cellState!
   return [
-    serve(planJob, async ({ params, caller, signal }) => {
+    serve(planJob, async ({ params, signal, asker }) => {
       await cell.read()
-      const { id, terms, parsed } = await submissionOf(node, await withWholeAfter(parts, params), { caller, signal })
+      const { id, terms, parsed } = await submissionOf(node, await withWholeAfter(parts, params), asker)
       const [need, nodes] = [{ terms, memoryBytes: parsed.memoryBytes }, await withOffers(parts, signal)]
       const [chosen, before] = [place(need, nodes), jobStore.get(id)]
       const result = before?.end?.state === 'done' && before.terms.agree >= terms.agree ? before.end.result! : null
@@ -141,7 +137,7 @@ export function readHandlers(parts: Parts): Handler[] {
     serve(jobLogs, async ({ params, caller, signal }) => {
       await cell.read()
       const job = findReadable(parts, caller, params.id)
-      let stderr = job.end?.log === undefined ? '' : await text(node.content.cat(job.end.log, {}, asOwnWork(signal)))
+      let stderr = job.end?.log === undefined ? '' : await text(node.content.cat(job.end.log, {}, ownWork(signal)))
       if (job.isAssigned) stderr = Buffer.from((await progressOf(parts, job, signal)).log).toString()
       return { id: job.id, state: stateOf(job), stderr, result: job.end?.result ?? null }
     }),

@@ -3,6 +3,7 @@ import { generationOf } from '../../../../consensus/cell-state/index.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { addEntries, type AddEntry, type AddRow, type Content } from '../../../files/content/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { beginPeriod, claimUntil } from '../../../files/pins/index.ts'
 import type { Job } from './commands.ts'
 import type { Outcome } from '../sandbox/index.ts'
@@ -39,7 +40,7 @@ async function rootOf(rows: AsyncIterable<AddRow>): Promise<string> {
 }
 
 export async function exitCodeOf(content: Content, result: string, signal: AbortSignal): Promise<number> {
-  return Number.parseInt(await text(content.cat(`${result}/exit-code`, { length: 16 }, signal)), 10)
+  return Number.parseInt(await text(content.cat(`${result}/exit-code`, { length: 16 }, ownWork(signal))), 10)
 }
 
 /** Computes the CID that `add` would give, without storing or announcing anything. */
@@ -60,18 +61,18 @@ export async function* asFile(bytes: Uint8Array): AsyncGenerator<AddEntry> {
 }
 
 export function storeResult(content: Content, outcome: Exited, signal: AbortSignal): Promise<string> {
-  return rootOf(content.add(entriesOf(outcome), { wrapWithDirectory: true }, signal))
+  return rootOf(content.add(entriesOf(outcome), { wrapWithDirectory: true }, ownWork(signal)))
 }
 
 export function storeFile(content: Content, bytes: Uint8Array, signal: AbortSignal): Promise<string> {
-  return rootOf(content.add(asFile(bytes), { wrapWithDirectory: false }, signal))
+  return rootOf(content.add(asFile(bytes), { wrapWithDirectory: false }, ownWork(signal)))
 }
 
 /** A restore without content leaves jobs that are done, and whose results no member has. */
 export async function hasLostResult(node: NodeContext, job: Job | undefined, signal: AbortSignal): Promise<boolean> {
   const [result, generation] = [job?.end?.result, generationOf(node.cellState!.tree)]
   if (result === undefined || generation === undefined || job!.order > generation.previous.index) return false
-  const status = await node.operations.pins.status(result, { local: false }, signal).catch(() => undefined)
+  const status = await node.operations.pins.status(result, { local: false }, ownWork(signal)).catch(() => undefined)
   return status?.copies.some((copy) => copy.status === 'pinned') !== true
 }
 

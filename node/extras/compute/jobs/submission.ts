@@ -5,7 +5,7 @@ import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { isNamed, parsePath } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import type { Caller } from '../../../base/http/caller.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, demand } from '../../../base/http/rights.ts'
 import { names, demandNameIn } from '../../../files/names/index.ts'
 import { requireNoPrivateLink, sharingRisk } from '../../../files/pins/index.ts'
@@ -67,19 +67,20 @@ async function requireLendable(node: NodeContext, root: CID, signal: AbortSignal
 export async function submissionOf(
   node: NodeContext,
   request: Request,
-  { caller, signal }: { caller: Caller; signal: AbortSignal },
+  asker: Asker,
 ): Promise<{ id: string; spec: Uint8Array; terms: Terms; parsed: Spec }> {
+  const { caller, signal } = asker
   const held = new Map<string, number>()
   async function resolve(given: string, isInput = true): Promise<string> {
     demand(caller, 'content.read', given)
     demandNameIn(caller, node, given)
-    const path = isNamed(given) ? await node.use(names).resolvePath(given, signal) : given
+    const path = isNamed(given) ? await node.use(names).resolvePath(given, asker) : given
     const { root, segments } = parsePath(path)
     const pin = pinOf(node.cellState!.tree, root.toV1().toString()) ?? pinOf(node.cellState!.tree, root.toString())
     const holders = pin?.allocations ?? ((await node.content.has(root)) ? [node.membership.self.peerId] : [])
     if (isInput) for (const holder of holders) held.set(holder, (held.get(holder) ?? 0) + 1)
-    const cid = (segments.length === 0 ? root : await node.content.resolve(path, signal)).toV1().toString()
-    await node.content.guardOf(signal)?.requireBelow(CID.parse(cid), { isNeeded: true }, signal)
+    const cid = (segments.length === 0 ? root : await node.content.resolve(path, asker)).toV1().toString()
+    await node.content.guardOf(asker)?.requireBelow(CID.parse(cid), { isNeeded: true }, signal)
     if (request.operators > 1) await requireLendable(node, root, signal)
     // No member could decode a job with a longer CID once it is agreed.
     if (cid.length <= MAX_CID_LENGTH) return cid

@@ -3,7 +3,7 @@ import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { includesCell, joinAudiences, type Audience } from '../../../base/host/audience.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import type { Caller } from '../../../base/http/caller.ts'
+import { ownWork, type Caller } from '../../../base/http/caller.ts'
 import { audienceOfAll, checkShare, setShare, shareOf } from '../../../mesh/shares/index.ts'
 import { removeName, setName, unfollowName } from '../../../files/names/index.ts'
 import {
@@ -90,7 +90,7 @@ export class Catalog {
     const metadata = { ...pinOf(this.#cell.tree, cid)?.metadata, type: 'model', keep: String(keep) }
     // This node has the blocks, so it should hold a copy.
     const holder = !this.isPinned(cid) && { name, allocations: [membership.self.peerId] }
-    const follow = () => operations.pins.add(cid, { ...holder, metadata, follows: name }, signal)
+    const follow = () => operations.pins.add(cid, { ...holder, metadata, follows: name }, ownWork(signal))
     if (was !== undefined && was !== cid && keep > 0) await this.#keep(name, was)
     // The new pin has the audience of the name, so the cells that lose access must lose it first.
     const audience = share && this.sharedWith(name).filter((cell) => includesCell(share, cell))
@@ -146,20 +146,24 @@ export class Catalog {
     // A claim that a person made is not the registry's to end later, but it must last while the registry relies on it.
     const key = isClaimed ? ALSO_KEPT_FOR : KEPT_FOR
     const request = { metadata: { ...pin.metadata, [key]: name }, expires: null, mode: 'recursive' } as const
-    await this.#node.operations.pins.add(cid, request, this.#node.api.stopping)
+    await this.#node.operations.pins.add(cid, request, ownWork(this.#node.api.stopping))
   }
 
   async #release(name: string, kept: readonly string[]): Promise<void> {
     const { pins } = this.#node.operations
     const signal = this.#node.api.stopping
-    const page = await pins.list({ metadata: { [KEPT_FOR]: name } }, { limit: 100, order: 'cid' }, signal)
+    const page = await pins.list({ metadata: { [KEPT_FOR]: name } }, { limit: 100, order: 'cid' }, ownWork(signal))
     for (const { cid } of page.pins) {
       const pin = pinOf(this.#cell.tree, cid)
       const isClaimed = pin !== undefined && claimsOn(this.#cell.tree, pin).some(({ by }) => by === 'owner')
-      if (isClaimed && !kept.includes(cid)) await pins.remove(cid, signal)
+      if (isClaimed && !kept.includes(cid)) await pins.remove(cid, ownWork(signal))
     }
-    const shared = await pins.list({ metadata: { [ALSO_KEPT_FOR]: name } }, { limit: 100, order: 'cid' }, signal)
+    const shared = await pins.list(
+      { metadata: { [ALSO_KEPT_FOR]: name } },
+      { limit: 100, order: 'cid' },
+      ownWork(signal),
+    )
     for (const { cid, metadata } of shared.pins)
-      if (!kept.includes(cid)) await pins.add(cid, { metadata: withoutKey(metadata, ALSO_KEPT_FOR) }, signal)
+      if (!kept.includes(cid)) await pins.add(cid, { metadata: withoutKey(metadata, ALSO_KEPT_FOR) }, ownWork(signal))
   }
 }

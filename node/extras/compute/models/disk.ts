@@ -4,10 +4,10 @@ import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
-import { asOwnWork } from '../../../base/http/call-signals.ts'
 import { humanSize } from '../../../base/cli/text.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { directorySize } from '../../../base/storage/directory-size.ts'
 import { corrupt } from './formats/header.ts'
 import { sizeOf } from './manifest.ts'
@@ -100,7 +100,7 @@ export class Disk {
     if ((await hashOf(file, signal).catch(() => undefined)) === sha256) return
     await mkdir(dirname(file), { recursive: true, mode: 0o700 })
     await rm(file, { force: true })
-    await writeFile(file, this.#node.content.cat(`${cid}/${path}`, { length: size }, asOwnWork(signal)), { signal })
+    await writeFile(file, this.#node.content.cat(`${cid}/${path}`, { length: size }, ownWork(signal)), { signal })
     if ((await hashOf(file, signal)) !== sha256) throw corrupt(path, 'its SHA-256 is not the one in model.json')
   }
 

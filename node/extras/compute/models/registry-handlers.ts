@@ -27,9 +27,9 @@ interface Parts {
 export function readingHandlers({ operations }: NodeContext, { registry, router }: Parts): Handler[] {
   const { catalog } = registry
   return [
-    serve(route.showModel, async ({ params: { name }, signal }) => {
+    serve(route.showModel, async ({ params: { name }, signal, asker }) => {
       const model = await registry.get(name, signal)
-      const pin = await (operations.pins.stale?.() ?? operations.pins).get(model.cid, signal).catch(() => undefined)
+      const pin = await (operations.pins.stale?.() ?? operations.pins).get(model.cid, asker).catch(() => undefined)
       return { ...model, keep: catalog.keepOf(name), holders: (pin?.allocations ?? []).map((id) => router.nameOf(id)) }
     }),
     serve(route.showModelHistory, async ({ params: { name }, signal }) => {

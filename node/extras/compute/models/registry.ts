@@ -4,9 +4,9 @@ import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { checkShare } from '../../../mesh/shares/index.ts'
-import { asOwnWork } from '../../../base/http/call-signals.ts'
 import { humanSize } from '../../../base/cli/text.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { Catalog } from './catalog.ts'
 import { describe, isDescription, type SeenFile } from './describe.ts'
 import type { Disk } from './disk.ts'
@@ -54,7 +54,7 @@ export class Registry {
   async manifest(cid: string, signal: AbortSignal): Promise<Manifest> {
     const known = this.#manifests.get(cid)
     if (known !== undefined) return known
-    const chunks = this.#node.content.cat(`${cid}/${MANIFEST}`, { length: MAX_MANIFEST_BYTES }, asOwnWork(signal))
+    const chunks = this.#node.content.cat(`${cid}/${MANIFEST}`, { length: MAX_MANIFEST_BYTES }, ownWork(signal))
     const manifest = parseManifest(await buffer(chunks), cid)
     if (this.#manifests.size >= MAX_CACHED_MANIFESTS) this.#manifests.clear()
     this.#manifests.set(cid, manifest)
@@ -62,7 +62,7 @@ export class Registry {
   }
 
   read({ cid }: Model, path: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
-    return this.#node.content.cat(`${cid}/${path}`, {}, asOwnWork(signal))
+    return this.#node.content.cat(`${cid}/${path}`, {}, ownWork(signal))
   }
 
   /** @param model.was - the version that must still be the current one, if the files were made from it */

@@ -50,7 +50,7 @@ export function pinHandlers(node: NodeContext): Handler[] {
     serve(endpoint.unpin, async (call) => {
       const path = pathOf(call.params.rest)
       demand(call.caller, 'pin.write', ALL_RESOURCES)
-      await removedMode(node, path, call.signal)
+      await removedMode(node, path, call.asker)
       return json(spelled((await api.call(removePin, { path }, from(call))).document, path))
     }),
     serve(endpoint.allocation, async (call) => {
@@ -80,12 +80,12 @@ export function pinHandlers(node: NodeContext): Handler[] {
 
 /** As in Cluster, a pin is recursive and lasting by default, and an update keeps the mode and expiry of its source. */
 async function addOne(node: NodeContext, call: Call<ParamsOf<typeof endpoint.pin>>): Promise<Reply> {
-  const { params, caller, signal } = call
+  const { params, caller, asker } = call
   const [path, source] = [pathOf(params.rest), params['pin-update']]
   refuseOptions(params, ['mode'])
   demand(caller, 'pin.write', ALL_RESOURCES)
   const { expiresInSeconds, ...given } = pinOptionsOf(params, node.clock.latest(), /^Qm\w+$/.test(path))
-  if (given.mode === 'direct') await refuseIfRecursive(node, path, signal)
+  if (given.mode === 'direct') await refuseIfRecursive(node, path, asker)
   if (source !== '') await node.api.call(updatePin, { from: source, to: path, keep: true }, from(call))
   const usual = source === '' ? ({ mode: 'recursive' } as const) : { keepExpiry: true }
   const options = { ...usual, ...given, ...(typeof expiresInSeconds === 'number' && { expiresInSeconds }) }
@@ -109,7 +109,7 @@ async function add(node: NodeContext, call: Call<ParamsOf<typeof endpoint.add>>)
     params.format === 'car'
       ? (await addArchives(node, call, pinning)).map(({ path, cid, size }) => ({ name: path, cid, bytes: size }))
       : (await addFiles(node, call, pinning)).map(({ path, cid, dagSize }) => ({ name: path, cid, size: dagSize }))
-  const { allocations = [] } = pinning.pin ? await node.operations.pins.get(rows.at(-1)!.cid, call.signal) : {}
+  const { allocations = [] } = pinning.pin ? await node.operations.pins.get(rows.at(-1)!.cid, call.asker) : {}
   const added = rows.map((row) => ({ ...row, allocations }))
   return params['stream-channels'] ? jsonLines(call, added) : json(added)
 }

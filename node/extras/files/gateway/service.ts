@@ -7,6 +7,7 @@ import { counted } from '../../../base/cli/text.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { serve } from '../../../base/http/serve.ts'
 import { https, publicUrlOf } from '../../mesh/https/index.ts'
 import { DnsLinks, ipfsConfigOf } from '../ipfs/index.ts'
@@ -67,7 +68,7 @@ export function create(node: NodeContext, given: GatewayConfig): RunningFeature<
       await pins.stop()
     },
     handlers: [
-      serve(showGatewayUrl, ({ params, signal }) => findUrls(node, config, access, params.path, signal)),
+      serve(showGatewayUrl, ({ params, asker }) => findUrls(node, config, access, params.path, asker)),
       serve(listPublic, () => pins.rows((cid) => urlsOf(config, CID.parse(cid)).url)),
     ],
     status: () => [{ label: 'gateway', text: `${baseUrlOf(config).origin}, ${summary()}` }],
@@ -111,9 +112,9 @@ function refuseOff({ cellState }: NodeContext): never {
   })
 }
 
-async function findUrls(node: NodeContext, config: GatewayConfig, access: Access, path: string, signal: AbortSignal) {
+async function findUrls(node: NodeContext, config: GatewayConfig, access: Access, path: string, asker: Asker) {
   const { resolvePath, ipns } = node.use(names)
-  const { root, segments } = parsePath(isNamed(path) ? await resolvePath(path, signal) : path)
+  const { root, segments } = parsePath(isNamed(path) ? await resolvePath(path, asker) : path)
   const address = ipns.addressIn(path)
   const isStable = address !== undefined && (access.servesAll || (await access.versionOf(address)) !== undefined)
   if (!isStable && !access.servesAll && !(await access.isPublic(root)))

@@ -46,7 +46,7 @@ export function peerHandlers({ state, tenants, host, pinCopies }: Parts): Handle
       if (finds.take(peerId, FINDS, performance.now())) return host.find(params.key)
       throw new CodedError('E_HOST_BUSY', 'too many searches in this minute')
     }),
-    servePeer(routes.placeCopies, ({ params, signal }) => pinCopies.place(params.cid, params, signal).then(() => null)),
+    servePeer(routes.placeCopies, ({ params, asker }) => pinCopies.place(params.cid, params, asker).then(() => null)),
     servePeer(routes.listCopies, ({ params }) =>
       params.subjects.flatMap((subject) => wantedCopies(state.tree, subject).toArray()),
     ),

@@ -2,6 +2,7 @@ import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { serve, type Handler } from '../../../base/http/serve.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { copies, copiesOf, copyDocument, wantedCopies, type PinStatusDocument } from '../../../files/pins/index.ts'
@@ -83,7 +84,7 @@ function timesOf(node: NodeContext): CheckTimes {
 }
 
 function statusOf({ operations }: NodeContext, cid: string): Promise<PinStatusDocument> {
-  return operations.pins.status(cid, { local: false, waitMs: STEP_MS }, AbortSignal.timeout(LIST_WAIT_MS))
+  return operations.pins.status(cid, { local: false, waitMs: STEP_MS }, ownWork(AbortSignal.timeout(LIST_WAIT_MS)))
 }
 
 function hostingOf({ node, state, host, pinCopies }: Parts, reconciler: CopyReconciler): Hosting {
@@ -103,7 +104,7 @@ function hostingOf({ node, state, host, pinCopies }: Parts, reconciler: CopyReco
     async release(cell, subject) {
       if (isWanted(`${subject}/${cell}`)) await reconciler.change(`${subject}/${cell}`, 'end')
     },
-    place: (cid, hosts, signal) => pinCopies.place(cid, hosts, signal),
+    place: (cid, hosts, asker) => pinCopies.place(cid, hosts, asker),
     look: async (cid, cell, signal) => void (await pinCopies.look(cell, cid, signal)),
     want: (cid, hosts) => pinCopies.want(cid, hosts),
     copies: async (subjects) => Object.fromEntries(subjects.map((subject) => [subject, copiesOf(state.tree, subject)])),

@@ -14,6 +14,7 @@ import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import type { DocumentOf, ParamsOf } from '../../../base/http/route.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { followedLinks, isInline } from '../../../files/content/index.ts'
@@ -253,7 +254,7 @@ export class Host {
     const here = allocations.includes(self) ? await content.local.get(CID.parse(cid)) : undefined
     if (here?.state === 'pinned' && here.mode === 'recursive')
       return { cid, isWhole: true, holders: [self], problem: '' }
-    const { copies } = await operations.pins.status(cid, { local: false }, signal)
+    const { copies } = await operations.pins.status(cid, { local: false }, ownWork(signal))
     const holders = copies.flatMap(({ status, peerId }) => (status === 'pinned' ? peerId : [])).slice(0, 8)
     const problem = copies.find(({ status }) => status === 'pin_error')?.reason?.message ?? ''
     return { cid, isWhole: holders.length > 0, holders, problem: problem.slice(0, 512) }

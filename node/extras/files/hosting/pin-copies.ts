@@ -3,6 +3,7 @@ import { isMemoryPin, pinOf, unconfirmed } from '../../../../consensus/cell-stat
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { isKeptForName, isOfSetName, sharedNameOf } from '../../../files/names/index.ts'
 import {
@@ -67,7 +68,7 @@ export class PinCopies {
     await Promise.all(this.#turns.values())
   }
 
-  async place(cid: string, { add, end }: Record<'add' | 'end', readonly string[]>, signal: AbortSignal): Promise<void> {
+  async place(cid: string, { add, end }: Record<'add' | 'end', readonly string[]>, asker: Asker): Promise<void> {
     await this.#state.read()
     for (const host of end) {
       if (copies.get(this.#state.tree, `${cid}/${host}`) !== undefined)
@@ -75,11 +76,11 @@ export class PinCopies {
       else {
         // A cell that was restored from a backup may have forgotten the copy.
         requireOtherCell(this.#node, host)
-        await askHost(this.#node, host, releaseRoots, { subject: cid }, signal)
+        await askHost(this.#node, host, releaseRoots, { subject: cid }, asker.signal)
       }
     }
     const refusals: unknown[] = []
-    for (const host of add) await this.#start(cid, host, signal).catch((error: unknown) => refusals.push(error))
+    for (const host of add) await this.#start(cid, host, asker).catch((error: unknown) => refusals.push(error))
     if (refusals.length > 0) throw refusals[0]
   }
 
@@ -165,21 +166,21 @@ export class PinCopies {
   }
 
   /** The roots that the cell's own features make have blocks in common with each other. */
-  async #checkLinks(cid: string, host: string, signal: AbortSignal): Promise<void> {
+  async #checkLinks(cid: string, host: string, asker: Asker): Promise<void> {
     const { tree } = this.#state
     const pin = pinOf(tree, cid)
     const isOfFeature =
       isMemoryPin(pin) || (pin && claimsOn(tree, pin))?.some(({ by }) => /^(readings|folder):/.test(by))
     if (isOfFeature || copies.get(tree, `${cid}/${host}`)?.isWanted === true) return
-    await requireMayGive(this.#node, cid, signal)
-    if ((await sharingRisk(this.#node, cid, signal)) === undefined) return
+    await requireMayGive(this.#node, cid, asker)
+    if ((await sharingRisk(this.#node, cid, asker.signal)) === undefined) return
     const hint = (): string =>
       `check it with \`kairos ls ${cid}\`, and as the owner run \`kairos pin add ${cid} --with ${host} --share ${host} --confirm-share\``
-    await requireNoPrivateLink(this.#node, { root: CID.parse(cid), audience: [host], hint }, signal)
+    await requireNoPrivateLink(this.#node, { root: CID.parse(cid), audience: [host], hint }, asker.signal)
   }
 
   /** A host that is away gets the copy when it returns. A host that says no is not asked again. */
-  async #start(cid: string, host: string, signal: AbortSignal): Promise<void> {
+  async #start(cid: string, host: string, asker: Asker): Promise<void> {
     requireOtherCell(this.#node, host)
     if (!this.#isPinned(cid, host))
       throw new CodedError('E_PIN_UNKNOWN', `a host keeps only whole pins, and ${cid} is not pinned recursively`, {
@@ -188,12 +189,12 @@ export class PinCopies {
     const others = wantedCopies(this.#state.tree, cid).filter((copy) => copy.host !== host)
     if (others.toArray().length >= MAX_HOSTS_OF_PIN)
       throw new CodedError('E_FEATURE_FULL', `${cid} already has ${MAX_HOSTS_OF_PIN} hosts, which is the limit`)
-    await askHost(this.#node, host, showAllowance, {}, signal).catch((error: unknown) => {
+    await askHost(this.#node, host, showAllowance, {}, asker.signal).catch((error: unknown) => {
       if (!/^E_(PEER_UNREACHABLE|MEMBER_OUTDATED)$/.test(codeOf(error)) || hasLeftMesh(this.#node, host)) throw error
     })
-    await this.#checkLinks(cid, host, signal)
+    await this.#checkLinks(cid, host, asker)
     await this.want(cid, [host])
-    const report = await this.look(host, cid, signal)
+    const report = await this.look(host, cid, asker.signal)
     if (report?.state === 'full')
       throw new CodedError('E_HOST_FULL', `${cid} is pinned in this cell only: ${report.message}`, {
         hint: `the copy is made when ${host} allows more space; \`kairos pin add ${cid} --without ${host}\` cancels the copy`,

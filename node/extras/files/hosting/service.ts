@@ -30,7 +30,8 @@ function onLightNode(node: NodeContext): RunningFeature<Hosting> {
       release: refuse,
       want: refuse,
       look: refuse,
-      place: async (cid, hosts, signal) => void (await askHost(node, cell, placeCopies, { cid, ...hosts }, signal)),
+      place: async (cid, hosts, asker) =>
+        void (await askHost(node, cell, placeCopies, { cid, ...hosts }, asker.signal)),
       async copies(subjects, signal) {
         const copies = await askHost(node, cell, listCopies, { subjects }, signal)
         const of = (subject: string) => copies.filter((copy) => copy.subject === subject).map(copyDocument)

@@ -7,6 +7,7 @@ import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { linksOf, traverse, type GetBlock, type Lease } from '../../../files/content/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { outsideReport, type OutsideMark, type OutsideReport } from '../../../files/pins/index.ts'
 import { DagFetch, type SourceTally } from './dag-fetch.ts'
 import { fromMesh, MESH_FIRST_MS } from './mesh-first.ts'
@@ -74,7 +75,9 @@ export class Job {
 
   /** The mesh may have supplied the blocks that the sources lack. */
   async #isPinned(signal: AbortSignal): Promise<boolean> {
-    return (await this.#parts.node.operations.pins.status(String(this.#root), { local: false }, signal)).pinned > 0
+    return (
+      (await this.#parts.node.operations.pins.status(String(this.#root), { local: false }, ownWork(signal))).pinned > 0
+    )
   }
 
   async #isInMesh(signal: AbortSignal): Promise<boolean> {

@@ -18,6 +18,7 @@ import {
   type OutsideMark,
 } from '../../../files/pins/index.ts'
 import { Task } from '../../../base/host/task.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { Job, type JobParts } from './job.ts'
 
 const ATTEMPTS_AT_ONCE = 4
@@ -137,7 +138,7 @@ export class Jobs {
       for (let attempt = 0; !(await this.#inTurn(job, signal).catch(failed)); attempt++)
         await delay(backoffMs(attempt, FIRST_RETRY_MS, LAST_RETRY_MS), undefined, { signal })
       // Holders that gave up while the sources were slow would otherwise wait for their next retry.
-      await node.operations.pins.recover(cid, { local: false }, signal).catch(() => undefined)
+      await node.operations.pins.recover(cid, { local: false }, ownWork(signal)).catch(() => undefined)
       if (!pin.allocations.includes(this.#self)) await delay(LINGER_MS, undefined, { signal })
     } finally {
       lease.release()

@@ -6,6 +6,7 @@ import { MAX_BLOCK_BYTES, resolvePath, type GetBlock } from '../../../files/cont
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { current, outsideMarks, type Outside } from '../../../files/pins/index.ts'
 import { watchArchive } from './archives.ts'
 import type { IpfsConfig } from './config.ts'
@@ -47,7 +48,7 @@ export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Ou
       requireSources() {
         if (sources.isEmpty) throw noSources()
       },
-      resolve: (path, signal) => resolve(parts, path, signal),
+      resolve: (path, asker) => resolve(parts, path, asker),
       publishingRisk: (cid, signal) => publishingRisk(node, origins, cid, signal),
       watchArchive: watch,
       records: (address, signal) => sources.records(address, signal),
@@ -58,17 +59,17 @@ export function create(node: NodeContext, config: IpfsConfig): RunningFeature<Ou
   }
 }
 
-async function resolve({ node, sources, origins }: JobParts, text: string, signal: AbortSignal): Promise<CID> {
+async function resolve({ node, sources, origins }: JobParts, text: string, asker: Asker): Promise<CID> {
   const path = parsePath(text)
   const lease = node.content.local.hold()
   const blocks = origins.blocks(lease)
-  const mesh = { get: node.content.fetching(), timeoutMs: MESH_FIRST_MS, signal }
+  const mesh = { get: node.content.fetching(), timeoutMs: MESH_FIRST_MS, signal: asker.signal }
   const get: GetBlock = async (cid) => {
-    await node.content.guardOf(signal)?.requireBlock(cid, signal)
+    await node.content.guardOf(asker)?.requireBlock(cid, asker.signal)
     const known = await fromMesh(node, cid, mesh)
     if (known !== undefined) return known
     const limits = { isDirect: true, maxBytes: MAX_BLOCK_BYTES }
-    const fetch = new DagFetch({ root: cid, provided: path.root, ...limits, sources, blocks, signal })
+    const fetch = new DagFetch({ root: cid, provided: path.root, ...limits, sources, blocks, signal: asker.signal })
     await fetch.run()
     const bytes = await blocks.get(cid)
     if (bytes !== undefined) return bytes
@@ -77,7 +78,7 @@ async function resolve({ node, sources, origins }: JobParts, text: string, signa
       hint: 'check the CID, or add a source to ipfs.gateways',
     })
   }
-  return resolvePath(path, { get, signal }).finally(() => lease.release())
+  return resolvePath(path, { get, signal: asker.signal }).finally(() => lease.release())
 }
 
 function check({ cell: { tree } }: JobParts): Finding[] {

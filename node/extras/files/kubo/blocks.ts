@@ -43,7 +43,7 @@ export function plainPath(arg: string): string {
 export function blockHandlers(node: NodeContext): Handler[] {
   const read = async (call: Call<{ arg: string[] }>) => {
     const { cid, rest } = await locate(node, call, call.params.arg[0]!)
-    return { cid, rest, bytes: await node.content.fetchingFor(call.signal)(cid, call.signal) }
+    return { cid, rest, bytes: await node.content.fetchingFor(call.asker)(cid, call.signal) }
   }
   return [
     serve(route.resolve, async (call) => {
@@ -131,7 +131,7 @@ async function putBlocks(
   convert: (bytes: Uint8Array) => Uint8Array,
 ) {
   const { content, api } = node
-  const { params, caller, signal } = call
+  const { params, caller, signal, asker } = call
   if (params.pin) demand(caller, 'pin.write', ALL_RESOURCES)
   const stored: { cid: string; size: number }[] = []
   // The blocks of one upload are judged like those of an archive.
@@ -144,7 +144,7 @@ async function putBlocks(
       const cid = CID.create(version, code, await sha256.digest(bytes))
       await watch.beforeStore(cid, bytes)
       await content.put(cid, bytes, lease)
-      await content.guardOf(signal)?.noteSent(cid, signal, { isAlone: true })
+      await content.guardOf(asker)?.noteSent(cid, signal, { isAlone: true })
       if (params.pin) await api.call(addPin, { path: String(cid) }, { caller, signal })
       stored.push({ cid: String(cid), size: bytes.length })
     }
@@ -160,13 +160,13 @@ async function putBlocks(
 /** Follows a path through directories and IPLD nodes. `rest` is the part of the path that lies inside the last block. */
 export async function locate(
   node: NodeContext,
-  { caller, signal }: Call<unknown>,
+  { caller, signal, asker }: Call<unknown>,
   arg: string,
 ): Promise<{ cid: CID; rest: string[] }> {
   const path = plainPath(arg)
   demand(caller, 'content.read', path)
-  const { root, segments } = parsePath(isNamed(path) ? await node.use(names).resolvePath(path, signal) : path)
-  const get = node.content.fetchingFor(signal)
+  const { root, segments } = parsePath(isNamed(path) ? await node.use(names).resolvePath(path, asker) : path)
+  const get = node.content.fetchingFor(asker)
   let [cid, rest]: [CID, string[]] = [root, []]
   let value: unknown
   for (const name of segments) {

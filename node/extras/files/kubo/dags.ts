@@ -3,6 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { json } from '../../../base/http/answer.ts'
 import { jsonLines } from '../../../base/http/imitation.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
@@ -18,11 +19,11 @@ const MAX_SEEN = 1_000_000
 export function dagHandlers(node: NodeContext): Handler[] {
   return [
     serve(route.dagStat, async (call) =>
-      json(await stat(await rootsOf(node, call), blocksOf(node, call.signal), call.signal)),
+      json(await stat(await rootsOf(node, call), blocksOf(node, call.asker), call.signal)),
     ),
     serve(route.refs, async (call) => {
       const options = refOptions(call.params)
-      return jsonLines(call, refs(await rootsOf(node, call), options, blocksOf(node, call.signal), call.signal))
+      return jsonLines(call, refs(await rootsOf(node, call), options, blocksOf(node, call.asker), call.signal))
     }),
   ]
 }
@@ -39,8 +40,8 @@ async function rootsOf(node: NodeContext, call: Call<{ arg: string[] }>): Promis
   return roots
 }
 
-function blocksOf({ content }: NodeContext, call: AbortSignal): GetBlock {
-  const get = content.fetchingFor(call)
+function blocksOf({ content }: NodeContext, asker: Asker): GetBlock {
+  const get = content.fetchingFor(asker)
   return async (cid, signal) => (isInline(cid) ? cid.multihash.digest : get(cid, signal))
 }
 

@@ -58,12 +58,12 @@ export function fileHandlers(node: NodeContext): Handler[] {
 
 /** The offset and the length apply to all files as one sequence. Without the total, `ipfs cat` draws a progress bar. */
 async function cat(node: NodeContext, call: Call<ParamsOf<typeof route.cat>>): Promise<Reply> {
-  const { params, caller, signal, isForSending } = call
+  const { params, caller, signal, asker, isForSending } = call
   let { offset: skipped = 0, length: left = Infinity } = params
   const ranges: { path: string; offset: number; length: number }[] = []
   for (const arg of params.arg) {
     const { cid } = await locate(node, call, arg)
-    const root = decodeNode(cid, await node.content.fetchingFor(signal)(cid, signal))
+    const root = decodeNode(cid, await node.content.fetchingFor(asker)(cid, signal))
     const size = 'size' in root ? root.size : 0
     const offset = Math.min(skipped, size)
     const length = Math.min(left, size - offset)

@@ -3,6 +3,7 @@ import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { json } from '../../../base/http/answer.ts'
 import { jsonLines } from '../../../base/http/imitation.ts'
 import { ALL_RESOURCES, demand } from '../../../base/http/rights.ts'
@@ -19,21 +20,21 @@ const DIRECT = { mode: 'direct', keepRecursive: true } as const
 export function pinHandlers(node: NodeContext): Handler[] {
   const { api, content } = node
   /** The answers spell a CID as the client did. The right is checked first, because resolving reads blocks. */
-  const resolveAll = async ({ params, caller, signal }: Call<{ arg: string[] }>, action: string): Promise<string[]> => {
+  const resolveAll = async ({ params, caller, asker }: Call<{ arg: string[] }>, action: string): Promise<string[]> => {
     demand(caller, action, ALL_RESOURCES)
     const cids: string[] = []
-    for (const arg of params.arg) cids.push(String(await content.resolve(plainPath(arg), signal)))
+    for (const arg of params.arg) cids.push(String(await content.resolve(plainPath(arg), asker)))
     return cids
   }
   /** Kubo leaves no pin behind for content that it cannot find. */
   const requireRoot = (cid: string, signal: AbortSignal) => content.fetching()(CID.parse(cid), signal)
   return [
     serve(route.pinAdd, async (call) => {
-      const { params, caller, signal } = call
+      const { params, caller, signal, asker } = call
       const cids = await resolveAll(call, 'pin.write')
       for (const path of cids) {
         await requireRoot(path, signal)
-        if (!params.recursive) await refuseIfRecursive(node, path, signal)
+        if (!params.recursive) await refuseIfRecursive(node, path, asker)
         const options = { ...(params.recursive ? RECURSIVE : DIRECT), expiresInSeconds: 'never' } as const
         const pin = { path, ...options, ...(params.name && { name: params.name }), wait: { copies: 1 } }
         const answer = await api.call(addPin, pin, { caller, signal })
@@ -44,7 +45,7 @@ export function pinHandlers(node: NodeContext): Handler[] {
     serve(route.pinRm, async (call) => {
       const cids = await resolveAll(call, 'pin.write')
       for (const cid of cids)
-        if ((await removedMode(node, cid, call.signal)) === 'recursive' && !call.params.recursive)
+        if ((await removedMode(node, cid, call.asker)) === 'recursive' && !call.params.recursive)
           throw new CodedError('E_INVALID_INPUT', `${cid} is pinned recursively`)
       for (const path of cids) await api.call(removePin, { path }, { caller: call.caller, signal: call.signal })
       return json({ Pins: cids })
@@ -67,8 +68,8 @@ export function pinHandlers(node: NodeContext): Handler[] {
 }
 
 /** Returns the mode of the claim that a removal would end. @throws {CodedError} E_PIN_UNKNOWN if there is none */
-export async function removedMode({ operations }: NodeContext, path: string, signal: AbortSignal) {
-  const { cid, mode, claims } = await operations.pins.get(path, signal)
+export async function removedMode({ operations }: NodeContext, path: string, asker: Asker) {
+  const { cid, mode, claims } = await operations.pins.get(path, asker)
   const meant = claims?.find(({ kind }) => kind === 'owner') ?? claims?.find(({ kind }) => kind.endsWith('glyph'))
   if (claims === undefined || meant !== undefined) return meant?.mode ?? mode
   const kinds = new Set(claims.map(({ kind }) => kind))
@@ -78,8 +79,8 @@ export async function removedMode({ operations }: NodeContext, path: string, sig
 }
 
 /** Neither Kubo nor Cluster turns a recursive pin into a direct one, which would release its blocks. */
-export async function refuseIfRecursive({ operations }: NodeContext, cid: string, signal: AbortSignal): Promise<void> {
-  const pin = await operations.pins.get(cid, signal).catch((error: unknown) => {
+export async function refuseIfRecursive({ operations }: NodeContext, cid: string, asker: Asker): Promise<void> {
+  const pin = await operations.pins.get(cid, asker).catch((error: unknown) => {
     if (codeOf(error) !== 'E_PIN_UNKNOWN') throw error
   })
   if (pin?.mode === 'recursive') throw new CodedError('E_INVALID_INPUT', `${cid} is already pinned recursively`)

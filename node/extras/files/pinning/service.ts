@@ -3,6 +3,7 @@ import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { kindOf } from '../../../base/host/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { json, text } from '../../../base/http/answer.ts'
 import { errorSentence } from '../../../base/http/imitation.ts'
 import type { Reply } from '../../../base/http/reply.ts'
@@ -28,11 +29,11 @@ export function create(node: NodeContext): RunningFeature {
   )
   node.metrics.beforeScrape(() => gauge.set(requests.use(cell.tree).keys))
 
-  async function add({ params, caller, signal }: Call<route.GivenPin>, remove?: string): Promise<Reply> {
+  async function add({ params, caller, signal, asker }: Call<route.GivenPin>, remove?: string): Promise<Reply> {
     const holder = holderOf(caller)
     const id = await changeRequests(cell, self, { caller, add: params, ...(remove !== undefined && { remove }) })
     const request = findRequest(cell.tree, holder, id)
-    if (mayAccess(caller, 'pin.outside', ALL_RESOURCES)) await askOutside(node, request.pinCid, signal)
+    if (mayAccess(caller, 'pin.outside', ALL_RESOURCES)) await askOutside(node, request.pinCid, asker)
     return json((await statuses.of([request], signal))[0], 202)
   }
 
@@ -63,7 +64,7 @@ export function create(node: NodeContext): RunningFeature {
 }
 
 /** The fetch asks the mesh before any source. Content that the cell holds or publishes as its own is left unmarked. */
-async function askOutside(node: NodeContext, cid: string, signal: AbortSignal): Promise<void> {
+async function askOutside(node: NodeContext, cid: string, asker: Asker): Promise<void> {
   const cell = node.cellState!
   try {
     ;(await node.load(ipfs)).requireSources()
@@ -71,7 +72,7 @@ async function askOutside(node: NodeContext, cid: string, signal: AbortSignal): 
     if (codeOf(error) === 'E_NO_SOURCES') return
     throw error
   }
-  if (isWhollyPublic(cell.tree, cid) || (await node.operations.pins.status(cid, { local: false }, signal)).pinned > 0)
+  if (isWhollyPublic(cell.tree, cid) || (await node.operations.pins.status(cid, { local: false }, asker)).pinned > 0)
     return
   await setMarks({ cell, self: node.membership.self.peerId }, cid, { outside: true })
 }

@@ -1,5 +1,6 @@
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { markedStatus, timeOf, type PinStatusDocument } from '../../../files/pins/index.ts'
 import { isClaimed, type HeldRequest } from './requests.ts'
 import type { PinningStatus } from './routes.ts'
@@ -61,7 +62,7 @@ export class Statuses {
     if (!isClaimed(node.cellState!.tree, request)) return REMOVED
     if (this.#pinned.has(request.id)) return PINNED
     try {
-      const status = await node.operations.pins.status(request.pinCid, { local: false, isContinued }, signal)
+      const status = await node.operations.pins.status(request.pinCid, { local: false, isContinued }, ownWork(signal))
       const progress = progressOf(markedStatus(node, status))
       if (progress === PINNED) this.#pinned.add(request.id)
       return progress

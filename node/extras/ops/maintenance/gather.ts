@@ -5,6 +5,7 @@ import { decodeExport } from '../../../../consensus/light/file.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { reportByStatus } from './cell-report.ts'
 import { askPeer, nodeSource } from './node-source.ts'
 import type { StableDocument } from './routes.ts'
@@ -21,7 +22,7 @@ type SignOwn = (nonce: Uint8Array) => Promise<SignedStatement>
 type Gathered = StableDocument['cells'][number] & { signed?: SignedStatement }
 
 /** Asks the members of each cell in turn, until one of them signs a statement. */
-export async function gather(node: NodeContext, signOwn: SignOwn, signal: AbortSignal): Promise<Gathered[]> {
+export async function gather(node: NodeContext, signOwn: SignOwn, asker: Asker): Promise<Gathered[]> {
   const nonce = randomBytes(NONCE_BYTES)
   const self = node.membership.self.peerId
   const ask = async (key: Uint8Array): Promise<SignedStatement> => {
@@ -29,7 +30,9 @@ export async function gather(node: NodeContext, signOwn: SignOwn, signal: AbortS
     const request = { what: 'stable', params: { nonce: nonce.toString('hex') } }
     return {
       key,
-      ...answer.parse(await askPeer(node, peerIdOf(key), request, { signal, timeoutMs: STATEMENT_TIMEOUT_MS })),
+      ...answer.parse(
+        await askPeer(node, peerIdOf(key), request, { signal: asker.signal, timeoutMs: STATEMENT_TIMEOUT_MS }),
+      ),
     }
   }
   const rank = (key: Uint8Array): number => (peerIdOf(key) === self ? 0 : node.network.link(peerIdOf(key)) ? 1 : 2)
@@ -38,7 +41,7 @@ export async function gather(node: NodeContext, signOwn: SignOwn, signal: AbortS
       const failures: string[] = []
       for (const key of members.toSorted((a, b) => rank(a) - rank(b))) {
         const signed = await ask(key).catch((error: unknown) => void failures.push(codeOf(error)))
-        signal.throwIfAborted()
+        asker.signal.throwIfAborted()
         if (signed === undefined) continue
         const said = openStatement(signed)
         if (said?.cell === cell && said.mesh === node.membership.meshId && equalBytes(said.nonce, nonce))
@@ -52,7 +55,7 @@ export async function gather(node: NodeContext, signOwn: SignOwn, signal: AbortS
           }
         failures.push('E_STABLE_FILE')
       }
-      const report = reportByStatus(await survey(nodeSource(node, signal), (other) => other === cell), cell)
+      const report = reportByStatus(await survey(nodeSource(node, asker), (other) => other === cell), cell)
       // The report names the members that are away. After any other failure, the cell may still be at work.
       const failure = failures.find((code) => code !== 'E_PEER_UNREACHABLE')
       if (failure !== undefined)

@@ -4,29 +4,32 @@ import { peerIdFromKey } from '../../../../protocols/admission/index.ts'
 import { query } from '../../../../protocols/query/index.ts'
 import { factsOf } from '../../../mesh/chain/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { peerIdOf } from '../../../mesh/network/index.ts'
 import type { Chain, Source } from './source.ts'
 
 const STATUS_TIMEOUT_MS = 5000
 
 /** Reads from the running node itself. */
-export function nodeSource(node: NodeContext, signal: AbortSignal): Source {
+export function nodeSource(node: NodeContext, asker: Asker): Source {
   const { operations, membership, cellState } = node
   const { peerId: self, name, cell, role } = membership.self
   const all = cellState && ({ withMemory: true } as const)
   return {
     self: { peerId: self, name, cell, role },
-    signal,
+    signal: asker.signal,
     now: node.clock.now,
     members: () => (node.cell ?? operations.cell).members({ stale: false }),
     validators: async () => ({ ...pendingOf(node), ...(await node.chain.validators()) }),
     peers: () => node.network.peers(),
     status: (peerId) =>
-      peerId === self ? operations.status() : askPeer(node, peerId, { what: 'status', params: {} }, { signal }),
+      peerId === self
+        ? operations.status()
+        : askPeer(node, peerId, { what: 'status', params: {} }, { signal: asker.signal }),
     pins: ({ allocatedTo, ...page }) =>
-      operations.pins.list({ ...all, ...(allocatedTo && { allocatedTo }) }, page, signal),
+      operations.pins.list({ ...all, ...(allocatedTo && { allocatedTo }) }, page, asker),
     pinStatuses: ({ allocatedTo, ...page }) =>
-      operations.pins.statuses({ ...all, ...(allocatedTo && { allocatedTo }) }, { ...page, local: false }, signal),
+      operations.pins.statuses({ ...all, ...(allocatedTo && { allocatedTo }) }, { ...page, local: false }, asker),
     label: (peerId, key, value) => operations.cell.label(peerId, key, value),
     async unlist(peerId, until) {
       if (cellState !== undefined && (memberOf(cellState.tree, peerId)?.leaving ?? 0) !== until)

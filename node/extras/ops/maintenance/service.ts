@@ -2,6 +2,7 @@ import { labelsOf, seats } from '../../../../consensus/cell-state/index.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { requireRight } from '../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork, type Asker } from '../../../base/http/caller.ts'
 import { serve } from '../../../base/http/serve.ts'
 import { gather, proofOf } from './gather.ts'
 import { hasStopLease } from './lease.ts'
@@ -18,14 +19,14 @@ const LEASES_EVERY_MS = 2000
 export function create(node: NodeContext): RunningFeature<Stability> {
   const stopped = new AbortController()
   const signer = new Signer(node, stopped.signal)
-  const gathered = (signal: AbortSignal) => {
+  const gathered = (asker: Asker) => {
     // Without this right every member would refuse to answer, and a healthy mesh would seem to be down.
     requireRight(node.membership.self.allow, ['status.read'])
-    return gather(node, (nonce) => signer.sign(nonce, signal), signal)
+    return gather(node, (nonce) => signer.sign(nonce, asker.signal), asker)
   }
   const stability: Stability = {
-    askToStop: (question, signal) => askToStop(nodeSource(node, signal), question),
-    release: (peer) => releaseLease(nodeSource(node, stopped.signal), peer),
+    askToStop: (question, signal) => askToStop(nodeSource(node, ownWork(signal)), question),
+    release: (peer) => releaseLease(nodeSource(node, ownWork(stopped.signal)), peer),
   }
   const { cellState, membership } = node
   const isLeased = (): boolean =>
@@ -35,12 +36,12 @@ export function create(node: NodeContext): RunningFeature<Stability> {
     stop: async () => stopped.abort(),
     answers: { stable: signer.answer },
     handlers: [
-      serve(showStable, async ({ signal }) => {
-        const cells = (await gathered(signal)).map(({ signed: _signed, ...cell }) => cell)
+      serve(showStable, async ({ asker }) => {
+        const cells = (await gathered(asker)).map(({ signed: _signed, ...cell }) => cell)
         return { isStable: cells.every(({ missing }) => missing.length === 0), cells }
       }),
-      serve(proveStable, async function* ({ params, signal }) {
-        yield await proofOf(node, await gathered(signal), params.from)
+      serve(proveStable, async function* ({ params, asker }) {
+        yield await proofOf(node, await gathered(asker), params.from)
       }),
       serve(askWithout, ({ params, signal }) => stability.askToStop(params, signal)),
       serve(releaseStop, ({ params }) => stability.release(params.peer)),
@@ -57,5 +58,5 @@ async function endLeases(node: NodeContext, signal: AbortSignal): Promise<void> 
   const { tree } = node.cellState!
   const hasTurn = (peerId: string): boolean => [...labelsOf(tree, peerId)].some(({ key }) => isTurnLabel(key))
   if (!seats(tree).some(({ peerId }) => hasStopLease(tree, peerId, 0) || hasTurn(peerId))) return
-  await endFinishedLeases(nodeSource(node, signal), await node.cell!.members({ stale: true }))
+  await endFinishedLeases(nodeSource(node, ownWork(signal)), await node.cell!.members({ stale: true }))
 }

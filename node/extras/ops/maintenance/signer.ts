@@ -2,6 +2,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { QueryAnswer } from '../../../base/host/query-topic.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { isOfCell } from '../../../mesh/membership/index.ts'
 import { requireTrustedTime } from '../../../mesh/time/index.ts'
 import { alertsOf, ownAlerts } from './alerts.ts'
@@ -70,7 +71,7 @@ export class Signer {
   async #report(signal: AbortSignal): Promise<Timed> {
     const node = this.#node
     requireTrustedTime(node.clock)
-    const report = await reportOwnCell(nodeSource(node, signal), (member) => alertsOf(node, member, signal))
+    const report = await reportOwnCell(nodeSource(node, ownWork(signal)), (member) => alertsOf(node, member, signal))
     return { ...report, time: node.clock.now() }
   }
 

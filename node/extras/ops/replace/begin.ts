@@ -23,6 +23,7 @@ import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { shellWord } from '../../../base/cli/text.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
 import { ownersOfFolders } from '../../files/folders/index.ts'
 import { isAway, namesOf, originOf } from '../../../mesh/cell/index.ts'
@@ -204,7 +205,7 @@ async function lostPins(node: NodeContext, old: string, signal: AbortSignal) {
   const isOfEpochs = (cid: string): boolean => pinOf(node.cellState!.tree, cid)?.metadata['kind'] === 'epochs'
   for (let after: string | null | undefined; after !== null;) {
     const page = { limit: 1000, local: false, ...(after !== undefined && { after }) }
-    const { statuses, next } = await node.operations.pins.statuses({}, page, signal)
+    const { statuses, next } = await node.operations.pins.statuses({}, page, ownWork(signal))
     for (const { cid, name } of statuses.filter((status) => isLostWith(old, status)))
       if (!isOfEpochs(cid) && ++found.pinCount <= MAX_LISTED_PINS) found.pins.push({ cid, name })
     after = next

@@ -1,6 +1,7 @@
 import { command, onNodes, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { beginPeriod, claimUntil } from '../../../files/pins/index.ts'
 import { stable } from '../maintenance/index.ts'
 import type { Board } from './board.ts'
@@ -33,21 +34,21 @@ export interface ApplyRequest extends Terms {
 }
 
 /** Verifies and unpacks a release on this node, and only then pins it and begins its rollout. */
-export async function applyRelease(updates: Updates, request: ApplyRequest, signal: AbortSignal): Promise<void> {
+export async function applyRelease(updates: Updates, request: ApplyRequest, asker: Asker): Promise<void> {
   const { node, board, driver } = updates
   const { path, onVersion, isStillDue, isWanted = () => true, ...given } = request
   const obstacle = await driver.obstacle()
   if (obstacle !== undefined) throw obstacle
   const view = await board.read()
   await driver.trust.require(view.root)
-  await requireRoots(node, view, signal)
+  await requireRoots(node, view, asker.signal)
   // A cell of one has no way to restart without a pause.
   const terms = { ...given, allowPause: given.allowPause || awakeOf(view).length === 1 }
-  if (!terms.allowPause) await refusePause(node, view, signal)
-  const cid = (await node.content.resolve(path, signal)).toV1().toString()
-  const release = await stageNewer(updates, { cid, view, terms, onVersion }, signal)
+  if (!terms.allowPause) await refusePause(node, view, asker.signal)
+  const cid = (await node.content.resolve(path, asker)).toV1().toString()
+  const release = await stageNewer(updates, { cid, view, terms, onVersion }, asker.signal)
   if (node.cellState !== undefined) {
-    await checkLinks(node, cid, signal)
+    await checkLinks(node, cid, asker.signal)
     const period = beginPeriod(node.clock)
     const expires = Math.max(release.expiresMs, period.start + PINNED_MS)
     const claim = { by: 'update', name: `kairos ${release.version}`, expires, period }

@@ -4,6 +4,7 @@ import { RESTART_BY_HAND } from '../../../../protocols/shared/released-texts.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { endTrial, ownFormats } from '../../../base/host/trial.ts'
 import { version } from '../../../base/host/version.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import { stable } from '../maintenance/index.ts'
 import type { Board } from './board.ts'
@@ -70,7 +71,7 @@ export class Driver {
   async stage(cid: string, view: View, signal: AbortSignal, accept: StageRequest['accept']): Promise<string> {
     const obstacle = await this.obstacle()
     if (obstacle !== undefined) throw obstacle
-    const read = (path: string) => this.#node.content.cat(`${cid}/${path}`, {}, signal)
+    const read = (path: string) => this.#node.content.cat(`${cid}/${path}`, {}, ownWork(signal))
     const anchor = await this.trust.require(view.root)
     return this.releases.stage({
       cid,

@@ -1,4 +1,5 @@
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { applyRelease, type ApplyRequest, type Updates } from './apply.ts'
 import { LASTING } from './driver.ts'
 import { stateOf } from './rollout.ts'
@@ -114,7 +115,7 @@ export class Follower {
         isStillDue: isDue,
         isWanted: (latest) => this.due(latest) === cid,
       }
-      await applyRelease(this.#updates, request, signal)
+      await applyRelease(this.#updates, request, ownWork(signal))
     } catch (error) {
       signal.throwIfAborted()
       this.note = isInstalled ? null : messageOf(error)

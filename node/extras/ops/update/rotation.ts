@@ -4,6 +4,7 @@ import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { MESH } from '../../../base/host/audience.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { beginPeriod, claimUntil, requireNoPrivateLink, sharingRisk } from '../../../files/pins/index.ts'
 import type { Updates } from './apply.ts'
 
@@ -24,7 +25,7 @@ export async function shareRoot({ node, board, driver }: Updates, release: strin
   const expiresMs = Date.parse(root.expires)
   const { rotation } = await board.read()
   if (rotation?.version === version && rotation.expiresMs === expiresMs) return
-  const resolve = (path: string) => node.content.resolve(`${release}/${path}`, signal)
+  const resolve = (path: string) => node.content.resolve(`${release}/${path}`, ownWork(signal))
   if ((await resolve(`metadata/${version}.root.json`).catch(() => undefined)) === undefined) return
   const cid = (await resolve('metadata')).toV1().toString()
   await checkLinks(node, cid, signal)
@@ -45,7 +46,7 @@ export async function followRoot({ node, board, driver }: Updates, signal: Abort
   if (rotation === undefined || chosen === undefined || rotation.expiresMs < node.clock.earliest()) return
   if (((await driver.trust.newest()) ?? chosen).version >= rotation.version) return
   const until = anySignal([signal, AbortSignal.timeout(FETCH_MS)])
-  const read = (path: string) => node.content.cat(path.replace(/^metadata/, rotation.cid), {}, until)
+  const read = (path: string) => node.content.cat(path.replace(/^metadata/, rotation.cid), {}, ownWork(until))
   await driver.releases.followRoots(read, chosen).catch((error: unknown) => {
     if (codeOf(error) !== 'E_UPDATE_RELEASE') throw error
   })

@@ -105,13 +105,9 @@ function handlersOf(updates: Updates, document: () => Promise<UpdateDocument>, w
   return [
     serve(showUpdate, document),
     serve(trustRoot, (call) => trust(updates, call).finally(wake)),
-    serve(applyUpdate, ({ params: { cid, allowPause, readyWithinSeconds, trialSeconds }, signal }) =>
+    serve(applyUpdate, ({ params: { cid, allowPause, readyWithinSeconds, trialSeconds }, asker }) =>
       after(
-        applyRelease(
-          updates,
-          { path: cid, allowPause, readyWithinS: readyWithinSeconds, trialS: trialSeconds },
-          signal,
-        ),
+        applyRelease(updates, { path: cid, allowPause, readyWithinS: readyWithinSeconds, trialS: trialSeconds }, asker),
       ),
     ),
     serve(rollBackUpdate, () => after(updates.board.change(rollBack))),

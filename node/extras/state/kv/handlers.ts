@@ -89,7 +89,7 @@ async function change(keys: KeyService, caller: Caller, operation: kv.Operation)
 }
 
 async function getKey(node: NodeContext, keys: KeyService, call: Call<ParamsOf<typeof route.getKey>>) {
-  const { params, caller, signal } = call
+  const { params, caller, asker } = call
   const { cell = node.membership.self.cell, revision, stale } = params
   const json = new Translator(params)
   const key = json.bytes(params.key)
@@ -97,7 +97,7 @@ async function getKey(node: NodeContext, keys: KeyService, call: Call<ParamsOf<t
   if (!isOwn && revision !== undefined)
     throw new CodedError('E_PARAMETER', 'revision: the keys of other cells can be read only at their current revision')
   const read = isOwn ? await keys.range(caller, { key, revision, serializable: stale }) : undefined
-  const found = read === undefined ? await readShared(node, cell, key, signal) : read.kvs[0]
+  const found = read === undefined ? await readShared(node, cell, key, asker) : read.kvs[0]
   if (found !== undefined) return { ...json.entry(found), revision: read?.revision ?? found.modRevision }
   const message = printable(`the key ${Buffer.from(key).toString()} does not exist${isOwn ? '' : ` in ${cell}`}`)
   const hint = isOwn ? '`kairos kv ls` lists the keys' : `\`kairos kv ls shared/\` in ${cell} lists its shared keys`

@@ -5,6 +5,7 @@ import { decodeBounded } from '../../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import type { DocumentOf } from '../../../base/http/route.ts'
 import { names } from '../../../files/names/index.ts'
 import { callNode } from '../../../mesh/calls/index.ts'
@@ -70,12 +71,13 @@ export function verify(question: Question, { path, value }: Proof): kv.KeyValue 
 }
 
 /** Reads a key of another cell from the newest state that a majority of that cell has signed. */
-export function readShared(node: NodeContext, cell: string, key: Uint8Array, signal: AbortSignal) {
+export function readShared(node: NodeContext, cell: string, key: Uint8Array, { signal, stale }: Asker) {
   entryName(key)
   const hint = `try again in a moment; \`kairos peers\` shows whether a node of ${cell} is connected`
   return node.use(names).readState({
     cell,
     signal,
+    stale,
     prove: async (peer, { root }) =>
       verify({ key, root }, await callNode(node, peer, proveKey, { key, root }, { signal, openMs: 5000 })),
     failure: (why) => kvError('E_KV_UNPROVEN', `no node can currently prove the keys of ${cell}: ${why}`, hint),

@@ -4,6 +4,7 @@ import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import type { EventLog } from '../../../base/host/events.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
+import { ownWork, type Asker } from '../../../base/http/caller.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import { agreedNames } from '../../pins/index.ts'
 import { addressOf, keyIn } from './address.ts'
@@ -59,17 +60,17 @@ export class IpnsImporter {
     // The nodes that had the newest record may be gone, while older records remain.
     if (record === undefined || record.sequence < BigInt(sequence)) return
     const isNews = record.sequence > BigInt(sequence) || this.#now() - seen > SEEN_MS
-    if (isNews) await this.import(name, address, cid, signal)
+    if (isNews) await this.import(name, address, cid, ownWork(signal))
   }
 
   /** As `import`, whatever the name stands for now. The leader's renewal of the same import is no conflict. */
-  async follow(name: string, address: string, signal: AbortSignal): Promise<{ cid: string; was: string | null }> {
+  async follow(name: string, address: string, asker: Asker): Promise<{ cid: string; was: string | null }> {
     await this.#cell.read()
     const was = this.#cidOf(name)
-    const { cid } = await this.import(name, address, was, signal).catch((error: unknown) => {
+    const { cid } = await this.import(name, address, was, asker).catch((error: unknown) => {
       const now = imports.get(this.#cell.tree, name)
       if (codeOf(error) !== 'E_NAME_CHANGED' || now?.address !== address) throw error
-      return this.import(name, address, now.cid, signal)
+      return this.import(name, address, now.cid, asker)
     })
     return { cid, was }
   }
@@ -82,10 +83,10 @@ export class IpnsImporter {
    * @param was - what the name must stand for now, null for nothing
    * @throws {CodedError} E_IPNS_UNKNOWN, E_NAME_CHANGED, and those of content
    */
-  async import(name: string, address: string, was: string | null, signal: AbortSignal): Promise<Import> {
+  async import(name: string, address: string, was: string | null, asker: Asker): Promise<Import> {
     const key = keyIn(address)
-    const record = (await this.#resolver.find(key, signal)) ?? refuseUnknownAddress(address)
-    const cid = await this.#resolver.cid(record.value, signal)
+    const record = (await this.#resolver.find(key, asker.signal)) ?? refuseUnknownAddress(address)
+    const cid = await this.#resolver.cid(record.value, asker)
     const sequence = record.sequence.toString()
     const by = this.#self
     await this.#cell.submit(requestOf(nameImport, { name, address: addressOf(key), cid, sequence, by, was }))

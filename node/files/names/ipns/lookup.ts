@@ -6,6 +6,7 @@ import { imports, publications } from './commands.ts'
 import type { OutsideRecords } from './outside.ts'
 import type { IpnsRecord } from './record.ts'
 import type { IpnsResolver } from './resolver.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 
 /** What other features can ask about IPNS names. An address is spelled `k51…`. */
 export interface IpnsNames {
@@ -23,7 +24,7 @@ export interface IpnsNames {
   /** Returns the newest valid record in the mesh. Unless `isFresh` is set, it may come from a cache. */
   record(address: string, signal: AbortSignal, options?: { isFresh: boolean }): Promise<IpnsRecord | undefined>
   /** Brings the record of `/ipns/KEY` into the mesh. The caller must have checked the right `pin.outside`. */
-  fetchOutside(text: string, signal: AbortSignal): Promise<void>
+  fetchOutside(text: string, asker: Asker): Promise<void>
 }
 
 export function createLookup(cell: CellState | undefined, resolver: IpnsResolver, outside: OutsideRecords): IpnsNames {
@@ -61,6 +62,6 @@ export function createLookup(cell: CellState | undefined, resolver: IpnsResolver
     },
     path: (text, signal) => resolver.path(text, signal),
     record: (address, signal, options) => resolver.find(keyIn(address), signal, options),
-    fetchOutside: (text, signal) => outside.fetch(text, signal),
+    fetchOutside: (text, asker) => outside.fetch(text, asker),
   }
 }

@@ -2,6 +2,7 @@ import { requestOf } from '../../../../consensus/cell-state/index.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork, type Asker } from '../../../base/http/caller.ts'
 import { outsideIpfs, outsideMarkOf, outsideMarks } from '../../pins/index.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
 import { imports, nameOutside, outsideImports } from './commands.ts'
@@ -26,16 +27,16 @@ export class OutsideRecords {
    *
    * @throws {CodedError} E_NO_SOURCES; E_SOURCES_FAILED if neither a source nor the mesh has a valid record
    */
-  async fetch(text: string, signal: AbortSignal, steps = MAX_STEPS): Promise<void> {
+  async fetch(text: string, asker: Asker, steps = MAX_STEPS): Promise<void> {
     const [written] = ipnsPath(text) ?? []
     if (written === undefined || steps === 0) return
     const key = keyIn(written)
     const outside = await this.#node.load(outsideIpfs)
     outside.requireSources()
-    const known = await this.#resolver.find(key, signal)
+    const known = await this.#resolver.find(key, asker.signal)
     let newest: IpnsRecord | undefined = known
     const failures: string[] = []
-    for (const answer of await outside.records(addressOf(key), signal)) {
+    for (const answer of await outside.records(addressOf(key), asker.signal)) {
       try {
         if ('error' in answer) throw new Error(answer.error)
         const record = await readRecord(key, answer.bytes)
@@ -49,9 +50,9 @@ export class OutsideRecords {
         hint: 'check the name, or add a source to ipfs.gateways or ipfs.routers',
       })
     // The record may name a path, whose directories the mesh must have before it can follow.
-    if (ipnsPath(newest.value) === undefined) await outside.resolve(newest.value, signal)
-    else await this.fetch(newest.value, signal, steps - 1)
-    if (newest !== known) await this.#resolver.publish(key, newest, signal)
+    if (ipnsPath(newest.value) === undefined) await outside.resolve(newest.value, asker)
+    else await this.fetch(newest.value, asker, steps - 1)
+    if (newest !== known) await this.#resolver.publish(key, newest, asker.signal)
   }
 
   /** Agrees on whether an imported name is refreshed from outside. @param address - null if it is not */
@@ -71,7 +72,7 @@ export class OutsideRecords {
     }
     const log = this.#node.log.forComponent('kairos:names')
     for (const path of paths)
-      await this.fetch(path, signal).catch((error: unknown) => {
+      await this.fetch(path, ownWork(signal)).catch((error: unknown) => {
         signal.throwIfAborted()
         log.debug('a name was not refreshed from outside', { path, reason: messageOf(error) })
       })

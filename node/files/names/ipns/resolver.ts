@@ -3,6 +3,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Content } from '../../content/index.ts'
 import { parsePath } from '../../../../protocols/shared/content-path.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import type { Network } from '../../../mesh/network/index.ts'
 import { pinCidOf } from '../../pins/index.ts'
 import { addressOf, ipnsPath, keyIn } from './address.ts'
@@ -98,8 +99,8 @@ export class IpnsResolver {
   }
 
   /** CID of `/ipns/KEY[/path]`, or of what a record says; what is on the way is fetched. @throws {CodedError} as `path` */
-  async cid(text: string, signal: AbortSignal, options: FindOptions = {}): Promise<string> {
-    return pinCidOf(await this.#content.resolve(await this.path(text, signal, options), signal))
+  async cid(text: string, asker: Asker, options: FindOptions = {}): Promise<string> {
+    return pinCidOf(await this.#content.resolve(await this.path(text, asker.signal, options), asker))
   }
 
   async #value(key: PeerId, signal: AbortSignal, options: FindOptions): Promise<string> {

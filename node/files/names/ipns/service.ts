@@ -150,9 +150,9 @@ function publishing(
 ): Handler[] {
   const { peerId: by } = membership.self
   return [
-    serve(route.publishName, async ({ params: { name, key }, caller, signal }) => {
+    serve(route.publishName, async ({ params: { name, key }, signal, asker }) => {
       const given = key === undefined ? undefined : privateKeyIn(Buffer.from(key, 'base64'))
-      await makeSet(name, { caller, signal })
+      await makeSet(name, asker)
       const { address, cid, record, holders } = await publisher.publish(name, signal, given)
       const ipns = `/ipns/${address}`
       events.publish('name', { change: 'published', name, cid, ipns, by })
@@ -182,7 +182,7 @@ function importing(
   { resolver, importer, outside }: { resolver: IpnsResolver; importer: IpnsImporter; outside: OutsideRecords },
 ): Handler[] {
   return [
-    serve(route.importName, async ({ params: { ipns, name, record, outside: isOutside }, caller, signal }) => {
+    serve(route.importName, async ({ params: { ipns, name, record, outside: isOutside }, caller, signal, asker }) => {
       const hint =
         'the owner of an IPNS name can point it to any private content, so importing it needs all of content.read'
       if (mayReadSome(caller)) demand(caller, 'content.read', ALL_RESOURCES, hint)
@@ -197,11 +197,11 @@ function importing(
         refuseOlder(given, found, followed?.address === addressOf(key) ? BigInt(followed.sequence) : 0n)
         await resolver.publish(key, given, signal)
       }
-      if (isOutside === true) await outside.fetch(`/ipns/${text}`, signal)
+      if (isOutside === true) await outside.fetch(`/ipns/${text}`, asker)
       await cell.read()
-      await content.guardOf(signal)?.noteForeign(name, signal)
+      await content.guardOf(asker)?.noteForeign(name, signal)
       await markAsForeign(cell, `@${name}`)
-      const { cid, was } = await importer.follow(name, addressOf(key), signal)
+      const { cid, was } = await importer.follow(name, addressOf(key), asker)
       await outside.mark(cell, name, isOutside === true ? addressOf(key) : null)
       return { name, cid, was, follows: aboutIn(cell, name).follows! }
     }),

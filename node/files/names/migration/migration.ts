@@ -7,6 +7,7 @@ import { someOf } from '../../../base/cli/text.ts'
 import { advice, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { Task } from '../../../base/host/task.ts'
+import { ownWork, type Asker } from '../../../base/http/caller.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { audienceOf } from '../../../mesh/shares/index.ts'
 import { ADDING, agreedNames, claimAs, editClaims, NOTED, readsOf, SET_APART } from '../../pins/index.ts'
@@ -42,7 +43,7 @@ export class Migration {
     this.#cell = cell
     this.#versions = versions
     const isNeeded = (): boolean => this.#hasNotes || this.#names?.size !== 0
-    const run = (signal: AbortSignal): Promise<void> => this.#run(signal)
+    const run = (signal: AbortSignal): Promise<void> => this.#run(ownWork(signal))
     this.task = new Task({ name: 'migration of names', everyMs: EVERY_MS, isNeeded, run }, node.scheduler)
   }
 
@@ -72,33 +73,33 @@ export class Migration {
   }
 
   /** Returns the notes that will become versions of a name, the oldest first. */
-  async notesFor(name: string, signal: AbortSignal): Promise<Note[]> {
+  async notesFor(name: string, asker: Asker): Promise<Note[]> {
     if (!this.#hasNotes) return []
     const noted = [name, ...(name.startsWith(SET_APART) ? [name.slice(SET_APART.length)] : [])]
-    const plans = noted.map(async (one) => planNotes(this.#cell.tree, one, await this.#notesOf(one, signal)))
+    const plans = noted.map(async (one) => planNotes(this.#cell.tree, one, await this.#notesOf(one, asker)))
     return (await Promise.all(plans)).flat().filter((note) => note.name === name)
   }
 
   /** Returns all notes that will become versions, by the name that they will have. */
-  async allNotes(signal: AbortSignal): Promise<Map<string, Note[]>> {
-    const planned = [...(await this.#scan(signal))].flatMap(([name, notes]) => planNotes(this.#cell.tree, name, notes))
+  async allNotes(asker: Asker): Promise<Map<string, Note[]>> {
+    const planned = [...(await this.#scan(asker))].flatMap(([name, notes]) => planNotes(this.#cell.tree, name, notes))
     return Map.groupBy(planned, ({ name }) => name)
   }
 
   /** Call this before a change of the name, so that the versions keep their order. @throws {CodedError} E_MEMBER_OUTDATED */
-  async convert(name: string, signal: AbortSignal): Promise<void> {
+  async convert(name: string, asker: Asker): Promise<void> {
     for (const one of name.startsWith(SET_APART) ? [name.slice(SET_APART.length), name] : [name]) {
       if (!hasOwnRule(this.#cell.tree, one)) await this.adopt(one)
       if (!this.#hasNotes) continue
-      const notes = await this.#notesOf(one, signal)
+      const notes = await this.#notesOf(one, asker)
       await this.#record(one, notes)
       await this.#strip(notes)
     }
   }
 
   /** Converts all names that are noted on a pin. */
-  async convertPin(cid: string, signal: AbortSignal): Promise<void> {
-    for (const { name } of notesOn({ cid }, this.#cell.tree)) await this.convert(name, signal)
+  async convertPin(cid: string, asker: Asker): Promise<void> {
+    for (const { name } of notesOn({ cid }, this.#cell.tree)) await this.convert(name, asker)
   }
 
   /** Numbers the values of a set name. The newest of a private name is pinned first if it is stored here. */
@@ -135,14 +136,14 @@ export class Migration {
     return isLoose && (await this.#node.content.has(CID.parse(cid))) ? cid : undefined
   }
 
-  #notesOf(name: string, signal: AbortSignal): Promise<Note[]> {
-    return notesOf(readsOf(this.#node.operations.pins, true), name, signal, () => this.#cell.tree)
+  #notesOf(name: string, asker: Asker): Promise<Note[]> {
+    return notesOf(readsOf(this.#node.operations.pins, true), name, asker, () => this.#cell.tree)
   }
 
-  async #scan(signal: AbortSignal, most = Infinity): Promise<Map<string, Note[]>> {
+  async #scan(asker: Asker, most = Infinity): Promise<Map<string, Note[]>> {
     const [found, changes] = [new Map<string, Note[]>(), this.#changes]
     if (this.#hasNotes && pinCount(this.#cell.tree) > 0)
-      for await (const pin of pinsMatching(readsOf(this.#node.operations.pins, true), NOTED, signal)) {
+      for await (const pin of pinsMatching(readsOf(this.#node.operations.pins, true), NOTED, asker)) {
         const notes = notesOn(pin, this.#cell.tree)
         if (notes.length > 0 && found.set(pin.cid, notes).size >= most) break
       }
@@ -190,27 +191,27 @@ export class Migration {
     }
   }
 
-  async #run(signal: AbortSignal): Promise<void> {
+  async #run(asker: Asker): Promise<void> {
     const cell = this.#cell
     const isActing = async (): Promise<boolean> => cell.isLeader && (await this.isPossible())
     const names = (this.#names ??= new Set(agreedNames.keys(cell.tree)))
     let looked = 0
     for (const name of names) {
-      if (++looked % 256 === 0) await nextTurn(undefined, { signal })
+      if (++looked % 256 === 0) await nextTurn(undefined, { signal: asker.signal })
       const isDue =
         !hasOwnRule(cell.tree, name) && (adoptionOf(cell.tree, name) ?? (await this.#storedValue(name))) !== undefined
       if (isDue && !(await isActing())) break
       if (isDue) await this.adopt(name)
       names.delete(name)
     }
-    if ((await this.#scan(signal, 1)).size === 0 || !(await isActing())) return
-    const all = [...(await this.#scan(signal))]
+    if ((await this.#scan(asker, 1)).size === 0 || !(await isActing())) return
+    const all = [...(await this.#scan(asker))]
     while (all.length > 0) {
-      signal.throwIfAborted()
+      asker.signal.throwIfAborted()
       const batch = all.splice(0, AT_ONCE)
       await Promise.all(batch.map(([name, notes]) => this.#record(name, notes)))
       await this.#strip(batch.flatMap(([, notes]) => notes))
     }
-    await this.#scan(signal, 1)
+    await this.#scan(asker, 1)
   }
 }

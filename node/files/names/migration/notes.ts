@@ -9,6 +9,7 @@ import {
   type Terms,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { shares } from '../../../mesh/shares/index.ts'
 import {
   asStored,
@@ -52,14 +53,10 @@ export interface Note {
 
 type Reads = Pick<PinReads, 'list'>
 
-export async function* pinsMatching(
-  reads: Reads,
-  filters: PinFilter[],
-  signal: AbortSignal,
-): AsyncGenerator<PinDocument> {
+export async function* pinsMatching(reads: Reads, filters: PinFilter[], asker: Asker): AsyncGenerator<PinDocument> {
   for (const filter of filters)
     for (let after: string | null | undefined; after !== null;) {
-      const page = await reads.list(filter, { limit: 1000, ...(after && { after }) }, signal)
+      const page = await reads.list(filter, { limit: 1000, ...(after && { after }) }, asker)
       yield* page.pins
       after = page.next
     }
@@ -87,10 +84,10 @@ export function notesOn(pin: Pick<PinDocument, 'cid'> | PinDocument, tree?: Tree
 }
 
 /** Returns the notes of one name, the oldest first. */
-export async function notesOf(reads: Reads, name: string, signal: AbortSignal, tree?: () => Tree): Promise<Note[]> {
+export async function notesOf(reads: Reads, name: string, asker: Asker, tree?: () => Tree): Promise<Note[]> {
   const filters = [...new Set([name, name.normalize('NFD')])].flatMap(filtersForNote)
   const found = new Map<string, Note>()
-  for await (const pin of pinsMatching(reads, filters, signal))
+  for await (const pin of pinsMatching(reads, filters, asker))
     for (const note of notesOn(pin, tree?.())) if (note.name === name) found.set(`${note.cid} ${note.time}`, note)
   return inOrder([...found.values()])
 }

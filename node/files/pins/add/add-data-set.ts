@@ -1,6 +1,7 @@
 // A data set is a shared name with its content and its copies at other operators (docs/features/sharing.md).
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
 import type { Call } from '../../../base/http/serve.ts'
 import type { AddRow } from '../../content/index.ts'
@@ -20,7 +21,7 @@ const PATIENCE_MS = 10_000
 
 /** Adds content, and makes it the newest version of a shared name. */
 export async function* addDataSet(node: NodeContext, call: AddCall, add: Add): AsyncGenerator<AddRow | AddPinRow> {
-  const { params, caller, signal } = call
+  const { params, signal, asker } = call
   const [pins, names, name] = [pinsOf(node), await node.load(pinNames), await checkRequest(node, call)]
   let made: PinDocument | undefined
   const commit = async (
@@ -31,12 +32,9 @@ export async function* addDataSet(node: NodeContext, call: AddCall, add: Add): A
     if (named === undefined)
       throw new CodedError('E_INVALID_INPUT', `nothing was shared, because ${name} needs content with one root`)
     const how = { share: params.share, with: params.with, keep, allowEmpty }
-    const version = await names.set(
-      { name, cid, ...JSON.parse(JSON.stringify(how)), added: about, pin },
-      { caller, signal },
-    )
-    await keepSpelling(node, name, cid, added, signal)
-    return (made = { ...(await pins.get(cid, signal)), ...(version && { version }) })
+    const version = await names.set({ name, cid, ...JSON.parse(JSON.stringify(how)), added: about, pin }, asker)
+    await keepSpelling(node, name, cid, added, asker)
+    return (made = { ...(await pins.get(cid, asker)), ...(version && { version }) })
   }
   for await (const row of add(commit)) {
     if ('pending' in row && made === undefined)
@@ -60,13 +58,12 @@ async function keepSpelling(
   name: string,
   cid: string,
   added: Addition,
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<void> {
   const spelt = added.isNameGiven ? name : (added.source?.split(/[/\\]/).at(-1) ?? name)
   if (spelt === name || spelt.toLowerCase() !== name) return
-  const known = await (await node.load(pinNames)).meant(spelt, signal).catch(() => undefined)
-  if (known?.name === spelt)
-    await pinsOf(node).add(cid, { added: { ...added, name: spelt, isNameGiven: true } }, signal)
+  const known = await (await node.load(pinNames)).meant(spelt, asker).catch(() => undefined)
+  if (known?.name === spelt) await pinsOf(node).add(cid, { added: { ...added, name: spelt, isNameGiven: true } }, asker)
 }
 
 /** Refuses what would fail later, before anything is read. @returns the name */
@@ -83,8 +80,12 @@ async function checkRequest(node: NodeContext, { params, caller }: AddCall): Pro
 }
 
 /** The cell goes on making the copies after this wait. Only a caller that has asked to wait fails for a missing one. */
-async function* untilKept(node: NodeContext, cid: string, { params, signal }: AddCall): AsyncGenerator<AddPinRow> {
-  const look = async () => markedStatus(node, await pinsOf(node).status(cid, { local: false }, signal))
+async function* untilKept(
+  node: NodeContext,
+  cid: string,
+  { params, signal, asker }: AddCall,
+): AsyncGenerator<AddPinRow> {
+  const look = async () => markedStatus(node, await pinsOf(node).status(cid, { local: false }, asker))
   const status = await look()
   const hosts = status.hosts?.map(({ host }) => host) ?? []
   const timeoutMs = params.wait ? (params.waitTimeoutMs ?? Infinity) : PATIENCE_MS

@@ -20,7 +20,7 @@ export async function* addOpenly(
   call: Call<ParamsOf<typeof addContent>>,
   add: Add,
 ): AsyncGenerator<AddRow | AddPinRow> {
-  const { params, caller, signal } = call
+  const { params, caller, asker } = call
   const { share } = params
   if (params.pin === false)
     throw new CodedError('E_PARAMETER', 'only a pin can be public or shared, so leave out pin=false')
@@ -30,15 +30,15 @@ export async function* addOpenly(
   if (share !== undefined) await requireMayShare(node, caller, { share })
   const mark = async (cid: string): Promise<{ public?: true; share?: string[] }> => {
     if (proposer) await publishWhole(proposer, cid)
-    const audience = share && (await (await node.load(pinSharing)).share({ cid, share, confirm: false }, signal))
+    const audience = share && (await (await node.load(pinSharing)).share({ cid, share, confirm: false }, asker))
     return { ...(proposer && { public: true }), ...(audience?.length && { share: [...audience] }) }
   }
   const marked = new Map<string, Awaited<ReturnType<typeof mark>>>()
   // A share and a public mark belong to the owner's claim, so the content gets that besides its version.
   const commit = async (cid: string, all: PinOptions) => {
     const { added, publishes: _publishes, marksPublic: _marks, ...options } = all
-    const { version } = added?.name === undefined ? {} : await pinsOf(node).add(cid, { ...options, added }, signal)
-    return { ...(await pinsOf(node).add(cid, { ...all, added: {} }, signal)), ...(version && { version }) }
+    const { version } = added?.name === undefined ? {} : await pinsOf(node).add(cid, { ...options, added }, asker)
+    return { ...(await pinsOf(node).add(cid, { ...all, added: {} }, asker)), ...(version && { version }) }
   }
   for await (const row of add(commit)) {
     if ('cid' in row) {

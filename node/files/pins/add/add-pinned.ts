@@ -7,6 +7,7 @@ import type { Content, AddEntry, AddRow } from '../../content/index.ts'
 import type { AddPinRow, PinDocument, PinOptions, PinWait } from '../schemas.ts'
 import { whileReading } from '../../../base/host/block-buffers.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
 import type { PinService } from '../open.ts'
 import { NO_PINS } from '../unavailable.ts'
@@ -31,12 +32,12 @@ export function pinningContent(
 ): PinningContentOperations {
   const { content, pins } = parts
   return {
-    add(entries, options, signal) {
+    add(entries, options, asker) {
       const { pin } = options
-      if (pin === undefined) return content.add(entries, options, signal)
+      if (pin === undefined) return content.add(entries, options, asker)
       // Refused before anything is added.
-      if (pins === undefined) return NO_PINS.add('', pin, signal) as never
-      return addPinned({ ...parts, pins }, entries, { ...options, pin }, signal)
+      if (pins === undefined) return NO_PINS.add('', pin, asker) as never
+      return addPinned({ ...parts, pins }, entries, { ...options, pin }, asker)
     },
     cat: (path, range, signal) => content.cat(path, range, signal),
     walk: (path, signal, options) => content.walk(path, signal, options),
@@ -54,7 +55,7 @@ async function* addPinned(
   parts: PinningParts,
   entries: AsyncIterable<AddEntry>,
   given: PinningAddOptions & { pin: PinOptions },
-  signal: AbortSignal,
+  asker: Asker,
 ): AsyncGenerator<AddRow | AddPinRow> {
   const [{ content, pins }, { pin, wait, naming: _naming, commit, ...options }] = [parts, given]
   const { peerId: self } = parts.membership.self
@@ -63,20 +64,20 @@ async function* addPinned(
   const others = pins.placement(pin).filter((peerId) => peerId !== self)
   const pushes = new Pushes(content, log)
   try {
-    await pushes.open(others, signal)
+    await pushes.open(others, asker.signal)
     const onBlock = (cid: CID, bytes: Uint8Array): Promise<void> => pushes.push(cid, bytes)
     const roots = new Roots(given)
-    for await (const row of content.add(roots.count(entries), options, signal, {
+    for await (const row of content.add(roots.count(entries), options, asker, {
       lease,
       ...(others.length > 0 && { onBlock }),
     })) {
       roots.note(row)
       yield row
     }
-    await Promise.all([pushes.finish(), roots.complete(content, signal)])
+    await Promise.all([pushes.finish(), roots.complete(content, asker)])
     const allocations = pin.allocations ?? pins.placement(pin).filter((peerId) => peerId === self || pushes.has(peerId))
     const all = roots.list().map(([cid, added]): Root => [cid, { ...WHOLE_AND_LASTING, ...pin, added }])
-    yield* pinAll(parts, all, { allocations, wait, commit }, signal)
+    yield* pinAll(parts, all, { allocations, wait, commit }, asker)
   } finally {
     pushes.abort()
     // From the commit on, gc spares the blocks until their holders have them.
@@ -93,15 +94,15 @@ async function* pinAll(
     wait,
     commit,
   }: { allocations: string[]; wait: PinWait | undefined; commit: PinningAddOptions['commit'] },
-  signal: AbortSignal,
+  asker: Asker,
 ): AsyncGenerator<AddPinRow> {
   const agreed: PinDocument[] = []
-  const pin = commit ?? ((cid: string, options: PinOptions) => operations.add(cid, options, signal))
+  const pin = commit ?? ((cid: string, options: PinOptions) => operations.add(cid, options, asker))
   let [away, refusal]: unknown[] = []
   for (const [root, options] of roots) {
     if (away === undefined)
       try {
-        await beforePin?.(root, options, signal)
+        await beforePin?.(root, options, asker.signal)
         await deferred.requireNoneOf(options.added?.name)
         agreed.push(await pin(root, { ...options, ...(allocations.length > 0 && { allocations }) }))
         continue
@@ -118,7 +119,7 @@ async function* pinAll(
           throw withHint(error, 'this node was removed from its cell, so add the content on another node')
         away = error
       }
-    await deferred.keep(pinCidOfText(root), options, signal)
+    await deferred.keep(pinCidOfText(root), options, asker)
     yield { pending: { cid: pinCidOfText(root), reason: messageOf(away) } }
   }
   if (away !== undefined && wait !== undefined)
@@ -127,8 +128,8 @@ async function* pinAll(
     const { cid, allocations: holders } = document
     let { version } = document
     if (wait !== undefined) {
-      const look = () => operations.status(cid, { local: false }, signal)
-      for await (const status of untilPinned(look, wait, signal, doneSignal?.(cid))) {
+      const look = () => operations.status(cid, { local: false }, asker)
+      for await (const status of untilPinned(look, wait, asker.signal, doneSignal?.(cid))) {
         yield { status, ...(version && { version }) }
         version = undefined
       }
@@ -136,7 +137,7 @@ async function* pinAll(
     }
     // If this node is a holder, the blocks that it has just synced are its copy.
     const isHere = holders.length === 0 || holders.includes(membership.self.peerId)
-    const reason = isHere ? undefined : await waitForCopy(operations, cid, signal).catch(messageOf)
+    const reason = isHere ? undefined : await waitForCopy(operations, cid, asker.signal).catch(messageOf)
     yield reason === undefined ? { pin: document } : { pending: { cid, reason } }
   }
   if (refusal !== undefined) throw refusal as Error

@@ -1,12 +1,10 @@
 import { command, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
-import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Loss } from '../../../base/host/departure.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
 import type { Scheduler } from '../../../base/host/scheduler.ts'
-import { callerOf, withCaller } from '../../../base/http/call-signals.ts'
-import { OWNER, type Caller } from '../../../base/http/caller.ts'
+import { OWNER, type Asker, type Caller } from '../../../base/http/caller.ts'
 import { counted } from '../../../base/cli/text.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import type { LocalPins } from '../../content/index.ts'
@@ -53,7 +51,7 @@ export class DeferredPins {
     this.#init = init
     const run = async ({ cid, options, added, isOwners }: DeferredPin, signal: AbortSignal): Promise<boolean> => {
       const pin = (asked: PinOptions) =>
-        init.pins.add(cid, asked, withCaller(anySignal([signal]), isOwners ? OWNER : TOKEN))
+        init.pins.add(cid, asked, { caller: isOwners ? OWNER : TOKEN, signal, stale: false })
       const { fileName: _fileName, addedAt: _addedAt, ...plain } = options
       // Nobody is there to hear of a guard, so the content gets a name of its own, which `doctor` tells.
       await pin(added === undefined ? options : { ...plain, added }).catch((error: unknown) => {
@@ -72,9 +70,9 @@ export class DeferredPins {
   }
 
   /** The caller holds a lease on the blocks until this has resolved. */
-  async keep(cid: string, given: PinOptions, signal: AbortSignal): Promise<void> {
+  async keep(cid: string, given: PinOptions, asker: Asker): Promise<void> {
     const options = { addedAt: this.#init.now(), ...asNoted(given, this.#init.now()) }
-    const isOwners = callerOf(signal).may === undefined
+    const isOwners = asker.caller.may === undefined
     await this.#turns.run(async () => {
       // The keys keep the order of the adds, whatever the clock says.
       if (this.#last === undefined)

@@ -1,6 +1,7 @@
 import { noteTotals, totalsOf, type AddEntry, type AddRow, type Content, type Totals } from '../../content/index.ts'
 import type { Addition } from '../schemas.ts'
 import type { PinningAddOptions } from '../types.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 
 /** Follows one `add`, and tells which roots it has made, and of which names they are to be versions. */
 export class Roots {
@@ -31,11 +32,11 @@ export class Roots {
   }
 
   /** Call it after the last row. It counts the unchanged entries, which have not come. */
-  async complete(content: Content, signal: AbortSignal): Promise<void> {
+  async complete(content: Content, asker: Asker): Promise<void> {
     const { bases, car, wrapWithDirectory } = this.#options
     for (const { cid, path } of car ? [] : this.#rows.values()) {
       const base = wrapWithDirectory && bases ? '' : this.#bases.get(path)
-      if (base !== undefined) this.#sizes.set(path, await totalsOf(content, cid, base, signal))
+      if (base !== undefined) this.#sizes.set(path, await totalsOf(content, cid, base, asker))
       else if (this.#sizeOf(path).files > 1) noteTotals(cid, this.#sizeOf(path))
     }
   }

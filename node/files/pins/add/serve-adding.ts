@@ -26,7 +26,7 @@ export function serveAdding(node: NodeContext): Handler {
   return serve(addContent, (call) => {
     const add: Add = (commit) => {
       const options = { ...addOptionsOf(node, call), ...(commit && { commit }) }
-      const store = () => node.operations.content.add(entriesOf(call), options, call.signal)
+      const store = () => node.operations.content.add(entriesOf(call), options, call.asker)
       return call.params.bases ? onBases(node.content, call, store) : store()
     }
     const { public: isPublic, share, sharedName, with: keepers } = call.params

@@ -6,6 +6,7 @@ import { sleep } from '../../../../protocols/shared/pause.ts'
 import { shellWord, someOf } from '../../../base/cli/text.ts'
 import type { Going, Loss } from '../../../base/host/departure.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { namesOf } from '../../../mesh/cell/index.ts'
 import { EPOCH_PIN_NAME } from '../marks/marks.ts'
 import type { PinStatusDocument } from '../schemas.ts'
@@ -57,7 +58,7 @@ async function findOnlyCopies(node: NodeContext, peerId: string, signal: AbortSi
   const found: PinStatusDocument[] = []
   for (let after: string | null | undefined; after !== null && found.length < MAX_FOUND;) {
     const page = { limit: 1000, local: false, ...(after !== undefined && { after }) }
-    const { statuses, next } = await node.operations.pins.statuses({ withMemory: true }, page, signal)
+    const { statuses, next } = await node.operations.pins.statuses({ withMemory: true }, page, ownWork(signal))
     const depends = await Promise.all(statuses.map((status) => dependsOn(node, status, peerId, signal)))
     found.push(...statuses.filter((_, at) => depends[at]))
     after = next

@@ -4,6 +4,7 @@ import { code as RAW } from 'multiformats/codecs/raw'
 import { someOf } from '../../../base/cli/text.ts'
 import type { Going, Loss } from '../../../base/host/departure.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import { checkStored } from './check-stored.ts'
 import { waitForCopy } from './until-held.ts'
 
@@ -41,7 +42,11 @@ async function awaitHolders(node: NodeContext, signal: AbortSignal): Promise<Los
 async function findOwnPins(node: NodeContext, signal: AbortSignal): Promise<Loss[]> {
   const found: string[] = []
   for (let after: string | null | undefined; after !== null && found.length < MAX_FOUND;) {
-    const page = await node.operations.pins.list({ local: true }, { limit: MAX_FOUND, ...(after && { after }) }, signal)
+    const page = await node.operations.pins.list(
+      { local: true },
+      { limit: MAX_FOUND, ...(after && { after }) },
+      ownWork(signal),
+    )
     for (const { cid, name, fileName, mode } of page.pins) {
       const root = CID.parse(cid)
       // As a raw block, the root is checked without the blocks below it.

@@ -1,7 +1,7 @@
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
-import { callerOf } from '../../../base/http/call-signals.ts'
+import { ownWork, type Asker } from '../../../base/http/caller.ts'
 import { withoutClaims } from '../claims/claims.ts'
 import { requireOwnersRights } from '../claims/owners.ts'
 import { claimedPinOf } from '../documents.ts'
@@ -27,7 +27,7 @@ export async function waitForCopy(
 ): Promise<string | undefined> {
   let [most, since] = [-1, 0]
   for (let looks = 0; ; looks++) {
-    const status = await pins.status(cid, { local: false }, signal)
+    const status = await pins.status(cid, { local: false }, ownWork(signal))
     if (isHeld(status)) return undefined
     const done = status.copies.reduce((sum, { bytes, progress }) => sum + (bytes ?? progress?.bytes ?? 0), 0)
     if (done > most) [most, since] = [done, performance.now()]
@@ -48,29 +48,29 @@ export async function waitForCopy(
 export async function releaseFor(
   pins: PinOperations,
   { from, to, ...which }: { from: string; to: string } & PinRemoval,
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<void> {
-  const reason = await waitForCopy(pins, to, signal, isHeldEnough)
+  const reason = await waitForCopy(pins, to, asker.signal, isHeldEnough)
   if (reason !== undefined)
     throw new CodedError('E_TIMEOUT', `${from} stays pinned, because the new version is not held: ${reason}`, {
       hint: `the new version is pinned too; when \`kairos pin status ${to}\` shows its copies, run the command again`,
     })
-  await pins.remove(from, signal, which)
+  await pins.remove(from, asker, which)
 }
 
 /** Pins `to` as `from` is pinned. Unless `keep` is set, it then waits for the new copies and unpins `from`. */
 export async function movePin(
   pins: PinOperations,
   [from, to, { keep, ...which }]: [from: string, to: string, options: PinUpdate],
-  signal: AbortSignal,
+  asker: Asker,
   onPinned?: (from: string, to: string) => Promise<void>,
 ): Promise<PinDocument> {
-  const old = await pins.get(from, signal)
+  const old = await pins.get(from, asker)
   const claimed = claimedPinOf(old)
-  if (!keep) requireOwnersRights(callerOf(signal), [[old.cid, claimed, withoutClaims(claimed, which)]])
-  const pin = await pins.update(old.cid, to, { ...which, keep: true }, signal)
+  if (!keep) requireOwnersRights(asker.caller, [[old.cid, claimed, withoutClaims(claimed, which)]])
+  const pin = await pins.update(old.cid, to, { ...which, keep: true }, asker)
   await onPinned?.(old.cid, pin.cid)
   if (!keep && pin.cid !== old.cid)
-    await releaseFor(pins, { from: old.cid, to: pin.cid, ...which, dropsVersions: true }, signal)
+    await releaseFor(pins, { from: old.cid, to: pin.cid, ...which, dropsVersions: true }, asker)
   return pin
 }

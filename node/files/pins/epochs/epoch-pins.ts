@@ -2,6 +2,7 @@ import { setTimeout as rest } from 'node:timers/promises'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
+import { ownWork } from '../../../base/http/caller.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import type { Content } from '../../content/index.ts'
 import { EPOCH_MARK, EPOCH_PIN_NAME } from '../marks/marks.ts'
@@ -58,7 +59,7 @@ export class EpochPins {
   async add(root: CID, { from, to }: { from: number; to: number }): Promise<void> {
     const { pins, signal } = this.#init
     const metadata = { [EPOCH_MARK.key]: EPOCH_MARK.value }
-    await pins.add(root.toString(), { name: `epochs ${from}-${to}`, metadata }, signal)
+    await pins.add(root.toString(), { name: `epochs ${from}-${to}`, metadata }, ownWork(signal))
   }
 
   /** @returns the pins, oldest first */
@@ -74,7 +75,7 @@ export class EpochPins {
 
   async remove(segments: readonly SegmentPin[]): Promise<void> {
     const { pins, signal } = this.#init
-    for (const { root } of segments.slice(0, MAX_REMOVED)) await pins.remove(root.toString(), signal)
+    for (const { root } of segments.slice(0, MAX_REMOVED)) await pins.remove(root.toString(), ownWork(signal))
   }
 
   /** Removes the pins, and resolves when their blocks have left this node's store. */

@@ -4,7 +4,7 @@ import { parsePath } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { followedLinks, isInline, isLeaf } from '../../content/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import { callerOf } from '../../../base/http/call-signals.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { demand, mayAccess } from '../../../base/http/rights.ts'
 import { outsideIpfs } from '../optional.ts'
 import { grantsOn } from './grants.ts'
@@ -55,33 +55,28 @@ export async function sharingRisk(node: NodeContext, path: string, signal: Abort
   return risk && `${risk}, so it may link to private content`
 }
 
-/** Whether the caller of a signal may read content, or has added it. @param path - how the caller has written it */
-export async function isKnownToCaller(
-  node: NodeContext,
-  cid: string,
-  signal: AbortSignal,
-  path = cid,
-): Promise<boolean> {
-  if ([cid, `${path}/`].some((one) => mayAccess(callerOf(signal), 'content.read', one))) return true
-  return (await node.content.guardOf(signal)?.isOwn(CID.parse(cid), signal)) === true
+/** Whether the asker may read content, or has added it. @param path - how the caller has written it */
+export async function isKnownToCaller(node: NodeContext, cid: string, asker: Asker, path = cid): Promise<boolean> {
+  if ([cid, `${path}/`].some((one) => mayAccess(asker.caller, 'content.read', one))) return true
+  return (await node.content.guardOf(asker)?.isOwn(CID.parse(cid), asker.signal)) === true
 }
 
 /**
- * The caller of a signal gives private content to new readers only if it may read it, or has added it.
+ * An asker gives private content to new readers only if it may read it, or has added it.
  *
  * @throws {CodedError} E_FORBIDDEN
  */
 export async function requireMayGive(
   node: NodeContext,
   cid: string,
-  signal: AbortSignal,
+  asker: Asker,
   { act = 'sharing', path }: { act?: 'sharing' | 'publishing' | 'naming'; path?: string | undefined } = {},
 ): Promise<void> {
-  if (await isKnownToCaller(node, cid, signal, path)) return
+  if (await isKnownToCaller(node, cid, asker, path)) return
   const tree = node.cellState?.tree
   if (tree && (isWhollyPublic(tree, cid) || (act === 'sharing' && isShared(node, CID.parse(cid))))) return
   const hint = `${cid} is private, so ${act} it needs content.read, unless the caller has just added it on this node`
-  demand(callerOf(signal), 'content.read', cid, hint)
+  demand(asker.caller, 'content.read', cid, hint)
 }
 
 /** Reads only the blocks that this node has. */

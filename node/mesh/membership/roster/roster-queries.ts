@@ -8,7 +8,7 @@ import { cidText } from '../../../../consensus/light/text.ts'
 import { query } from '../../../../protocols/query/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import type { Asker } from '../../../base/host/query-topic.ts'
+import type { QueryAsker } from '../../../base/host/query-topic.ts'
 import type { Answer, RosterNetwork } from './learned-entries.ts'
 import { entryOf } from './short-entry.ts'
 
@@ -32,7 +32,7 @@ const listedRow = z.object({ peerId: peerIdSchema, status: z.string() })
 export async function* answerRoster(
   { cellState, membership, operations }: Pick<NodeContext, 'cellState' | 'membership' | 'operations'>,
   params: unknown,
-  asker: Asker,
+  asker: QueryAsker,
 ): AsyncGenerator<unknown> {
   const { roster } = membership.verifier
   if (roster === undefined) return

@@ -18,7 +18,7 @@ import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { someOf } from '../../../base/cli/text.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
-import type { Asker } from '../../../base/host/query-topic.ts'
+import type { QueryAsker } from '../../../base/host/query-topic.ts'
 import { ticketIn } from '../invitation.ts'
 import { usesCell } from '../of-cell.ts'
 import type { TicketList, TicketRow, VoidDocument } from '../routes.ts'
@@ -50,7 +50,7 @@ const answerRow = z.object({
 })
 
 /** Answers the query `tickets` with the open tickets that this node has made. */
-export async function* answerTickets(node: NodeContext, { peer }: Pick<Asker, 'peer'>): AsyncGenerator<unknown> {
+export async function* answerTickets(node: NodeContext, { peer }: Pick<QueryAsker, 'peer'>): AsyncGenerator<unknown> {
   if (peer !== undefined && !usesCell(node, peer))
     throw new CodedError('E_FORBIDDEN', 'a node shows its tickets only to its own cell')
   if (node.cellState === undefined) return

@@ -7,6 +7,7 @@ import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { writeNew } from '../../../base/cli/output.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { syncDirectory } from '../../../base/storage/files.ts'
 import { rename } from '../../../base/system/files.ts'
 import { identifyGeneration, listYielded, openSurvived, originOf, unmarkYielded } from '../../../mesh/cell/index.ts'
@@ -50,11 +51,11 @@ export class Exports {
   }
 
   /** An import can be repeated. What it cannot bring over stays, and a second file keeps the values that it replaced. */
-  import(signal: AbortSignal): Promise<string[]> {
+  import(asker: Asker): Promise<string[]> {
     return this.#turn.run(async () => {
       const notes: string[] = []
       for (const file of await listExportFiles(this.#node.paths)) {
-        notes.push(...(await importRows(this.#node, () => this.#readOpenRows(file), signal)))
+        notes.push(...(await importRows(this.#node, () => this.#readOpenRows(file), asker)))
         if (!existsSync(`${file}.imported`)) await writeRows(`${file}.imported`, readRows(file))
         const { counts } = await describeFile(file, readRows(file))
         if (counts.manual > 0)

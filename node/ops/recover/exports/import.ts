@@ -3,6 +3,7 @@ import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { counted } from '../../../base/cli/text.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { loadRescue } from '../../../base/host/rescue.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { isSetName, nameSet, newestOf } from '../../../files/names/index.ts'
 import { agreedNames } from '../../../files/pins/index.ts'
 import type { ExportRow } from './differences.ts'
@@ -17,7 +18,7 @@ export function labelRow(row: Row<'name' | 'key' | 'pin'>): string {
 }
 
 /** A name or key that was written after the export stays as it is. @returns notes for the operator */
-export async function importRows(node: NodeContext, read: () => AsyncIterable<ExportRow>, signal: AbortSignal) {
+export async function importRows(node: NodeContext, read: () => AsyncIterable<ExportRow>, asker: Asker) {
   // A damaged line must end the import before it has changed anything.
   for await (const _ of read()) continue
   await node.cellState!.read()
@@ -27,12 +28,12 @@ export async function importRows(node: NodeContext, read: () => AsyncIterable<Ex
     if (row.type === 'token') await revokeToken?.(node, row.revoked)
   }
   // The versions of names take over the claims of these pins.
-  const notes = await importPins(node, read, signal)
+  const notes = await importPins(node, read, asker)
   const passed = { count: 0, first: '' }
   const batch: Row<'name' | 'key'>[] = []
   const send = async (row: Row<'name' | 'key'>): Promise<void> => {
-    signal.throwIfAborted()
-    if (await (row.type === 'name' ? setName(node, row, signal) : importKey?.(node, row))) return
+    asker.signal.throwIfAborted()
+    if (await (row.type === 'name' ? setName(node, row, asker) : importKey?.(node, row))) return
     if (passed.count++ === 0) passed.first = labelRow(row)
   }
   for await (const row of read())
@@ -52,11 +53,7 @@ async function revokeStranger({ cellState, membership }: NodeContext, { peerId }
   await cellState!.submit({ type: 'certificate-revoke', peerId, by: membership.self.peerId, reason })
 }
 
-async function setName(
-  node: NodeContext,
-  { name, cid, was, isAdded }: Row<'name'>,
-  signal: AbortSignal,
-): Promise<boolean> {
+async function setName(node: NodeContext, { name, cid, was, isAdded }: Row<'name'>, asker: Asker): Promise<boolean> {
   const { cellState, membership, operations } = node
   if (isAdded) {
     const now = newestOf(cellState!.tree, name)?.cid ?? null
@@ -69,7 +66,7 @@ async function setName(
     }
     // The pin of a version that has expired was not imported.
     if (asked !== undefined)
-      await operations.pins.add(cid, { ...JSON.parse(JSON.stringify(terms)), added: { name } }, signal)
+      await operations.pins.add(cid, { ...JSON.parse(JSON.stringify(terms)), added: { name } }, asker)
     return true
   }
   try {
@@ -89,7 +86,7 @@ async function setName(
 async function importPins(
   { operations, membership }: NodeContext,
   read: () => AsyncIterable<ExportRow>,
-  signal: AbortSignal,
+  asker: Asker,
 ): Promise<string[]> {
   const [short, allocations] = [new Set<number>(), [membership.self.peerId]]
   let example = ''
@@ -100,7 +97,7 @@ async function importPins(
   }
   async function send(isRetry: boolean): Promise<void> {
     const rewrite = { allocations, ...(isRetry && { replicationMin: 1 }) }
-    for await (const row of operations.pins.import(listLines(isRetry), rewrite, signal)) {
+    for await (const row of operations.pins.import(listLines(isRetry), rewrite, asker)) {
       if (row.type !== 'refused') continue
       if (row.code === 'E_PIN_SHORT' && !isRetry) {
         short.add(row.line)

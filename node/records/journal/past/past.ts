@@ -9,6 +9,7 @@ import { printable } from '../../../base/cli/text.ts'
 import { optionalService } from '../../../base/host/feature.ts'
 import { lasting, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
+import type { Asker } from '../../../base/http/caller.ts'
 import { openDatabase, type Database } from '../../../base/storage/database.ts'
 import { readOptional, writeFileDurable } from '../../../base/storage/files.ts'
 import { signHead } from '../journal.ts'
@@ -32,7 +33,7 @@ export interface PinnedMemory {
   trySeal(signal: AbortSignal): Promise<void>
   /** Begins to keep the memory, unless the cell has decided on that already. */
   keepByDefault(): Promise<void>
-  pinSnapshot(taken: TakenSnapshot, signal: AbortSignal): Promise<Pick<MemoryDocument, 'cid' | 'isPinned' | 'reason'>>
+  pinSnapshot(taken: TakenSnapshot, asker: Asker): Promise<Pick<MemoryDocument, 'cid' | 'isPinned' | 'reason'>>
 }
 
 export interface TakenSnapshot {

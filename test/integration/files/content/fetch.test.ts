@@ -5,6 +5,7 @@ import { CID } from 'multiformats/cid'
 import { IDLE_HEDGE_MS, SILENT_HEDGE_MS } from '../../../../node/files/content/constants.ts'
 import type { FetchOptions, FetchProblem, MemberPorts } from '../../../../node/files/content/index.ts'
 import { BLOCKS_PROTOCOL } from '../../../../protocols/blocks/index.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 import {
   randomBlocks,
   startBlockServer,
@@ -148,7 +149,7 @@ describe('fetching blocks from members', () => {
   it('pins the large leaves that it has just stored without reading them, and checks the others', async () => {
     const read: string[] = []
     const entries = stream({ path: 'file', content: stream(randomBytes(3 * MIB + 100)) })
-    const [row] = await collectAll(reader.content.add(entries, {}, signal))
+    const [row] = await collectAll(reader.content.add(entries, {}, ownWork(signal)))
     const get = (cid: CID): Promise<Uint8Array> => (read.push(String(cid)), reader.content.fetching()(cid, signal))
     const pin = await reader.content.local.pin(CID.parse(row!.cid), { mode: 'recursive', get, signal })
     expect([pin.blocks, read.length]).to.deep.equal([5, 2])
@@ -200,7 +201,7 @@ describe('fetching blocks from members', () => {
     await connect(reader.libp2p, holder.libp2p)
     const bytes = randomBytes(5 * MIB)
     const [row] = await addFiles(holder, [{ path: 'file', bytes }])
-    expect(bytes.equals(await bytesOf(reader.content.cat(row!.cid, {}, signal)))).to.equal(true)
+    expect(bytes.equals(await bytesOf(reader.content.cat(row!.cid, {}, ownWork(signal))))).to.equal(true)
   })
 
   it('asks a holder over our protocol for all but what finds it', async () => {
@@ -213,7 +214,7 @@ describe('fetching blocks from members', () => {
         .getConnections()
         .flatMap(({ streams }) => streams)
         .filter(({ protocol }) => protocol === BLOCKS_PROTOCOL).length
-    for await (const _ of reader.content.cat(row!.cid, {}, signal)) wants = Math.max(wants, openedStreams())
+    for await (const _ of reader.content.cat(row!.cid, {}, ownWork(signal))) wants = Math.max(wants, openedStreams())
     expect(wants).to.equal(1)
   })
 

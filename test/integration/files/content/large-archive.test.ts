@@ -9,6 +9,7 @@ import { Origins } from '../../../../node/extras/files/ipfs/origins.ts'
 import { Source } from '../../../../node/extras/files/ipfs/source.ts'
 import { addFiles, bytesOf, startContentNode } from '../../../helpers/content/content-node.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 
 const { signal } = new AbortController()
 
@@ -17,7 +18,7 @@ describe('an archive of large leaves from a gateway', () => {
     const [holder, { content, stop }] = [await startContentNode(), await startContentNode()]
     const bytes = randomBytes(7_000_000)
     const root = CID.parse((await addFiles(holder, [{ path: 'file', bytes }]))[0]!.cid)
-    const archive = await bytesOf(holder.content.car(String(root), signal))
+    const archive = await bytesOf(holder.content.car(String(root), ownWork(signal)))
     const server = createServer((_, response) => response.write(archive))
     await once(server.listen(0, '127.0.0.1'), 'listening')
     const source = new Source(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
@@ -36,7 +37,7 @@ describe('an archive of large leaves from a gateway', () => {
       const honest = fetchOf()
       expect(await honest.run()).to.deep.equal([])
       expect(honest.tallies[0]!.bytes).to.be.within(bytes.length, bytes.length + 1000)
-      expect(bytes.equals(await bytesOf(content.cat(String(root), {}, signal)))).to.equal(true)
+      expect(bytes.equals(await bytesOf(content.cat(String(root), {}, ownWork(signal))))).to.equal(true)
     } finally {
       server.close().closeAllConnections()
       await Promise.all([holder.stop(), stop()])

@@ -19,6 +19,7 @@ import {
   type ContentNode,
 } from '../../../helpers/content/content-node.ts'
 import { connect, until } from '../../../helpers/network/libp2p-pair.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 
 const MIB = 2 ** 20
 const { signal } = new AbortController()
@@ -69,7 +70,7 @@ describe('content between nodes', () => {
     const bytes = randomBytes(20 * MIB + 7)
     const [row] = await addFiles(holder, [{ path: 'file', bytes }])
     expect(row).to.include({ path: 'file', size: bytes.byteLength })
-    expect(bytes.equals(await bytesOf(reader.content.cat(row!.cid, {}, signal)))).to.equal(true)
+    expect(bytes.equals(await bytesOf(reader.content.cat(row!.cid, {}, ownWork(signal))))).to.equal(true)
     expect(await blocksOf(reader)).to.equal(22)
   })
 
@@ -77,10 +78,10 @@ describe('content between nodes', () => {
     const bytes = randomBytes(20 * MIB + 7)
     const [row] = await addFiles(holder, [{ path: 'file', bytes }])
     const range = { offset: 5 * MIB - 3, length: 10 }
-    const got = await bytesOf(reader.content.cat(row!.cid, range, signal))
+    const got = await bytesOf(reader.content.cat(row!.cid, range, ownWork(signal)))
     expect(got.equals(bytes.subarray(5 * MIB - 3, 5 * MIB + 7))).to.equal(true)
-    expect(await bytesOf(reader.content.cat(row!.cid, { offset: bytes.byteLength }, signal))).to.have.length(0)
-    expect(await bytesOf(reader.content.cat(row!.cid, { length: 0 }, signal))).to.have.length(0)
+    expect(await bytesOf(reader.content.cat(row!.cid, { offset: bytes.byteLength }, ownWork(signal)))).to.have.length(0)
+    expect(await bytesOf(reader.content.cat(row!.cid, { length: 0 }, ownWork(signal)))).to.have.length(0)
     expect(await blocksOf(reader)).to.equal(3)
   })
 
@@ -91,7 +92,7 @@ describe('content between nodes', () => {
       { path: 'top/empty' },
     ]
     const root = (await addFiles(holder, files)).at(-1)!.cid
-    const entries = await collectAll(reader.content.walk(root, signal))
+    const entries = await collectAll(reader.content.walk(root, ownWork(signal)))
     expect(entries.map(({ path, type, size }) => `${type} ${path} ${size}`)).to.deep.equal([
       'directory  0',
       'file a 1',
@@ -101,9 +102,9 @@ describe('content between nodes', () => {
     ])
     expect((await bytesOf(entries[3]!.content!)).toString()).to.equal('deep')
     expect(
-      (await collectAll(reader.content.ls(root, signal))).map(({ name, type }) => `${type} ${name}`),
+      (await collectAll(reader.content.ls(root, ownWork(signal)))).map(({ name, type }) => `${type} ${name}`),
     ).to.deep.equal(['file a', 'directory b', 'directory empty'])
-    expect((await bytesOf(reader.content.cat(`${root}/b/deep`, {}, signal))).toString()).to.equal('deep')
+    expect((await bytesOf(reader.content.cat(`${root}/b/deep`, {}, ownWork(signal)))).toString()).to.equal('deep')
   })
 
   it('moves and searches a sharded directory', async () => {
@@ -111,13 +112,15 @@ describe('content between nodes', () => {
     const files = names.map((name) => ({ path: `d/${name}`, bytes: Buffer.from(name) }))
     const root = (await addFiles(holder, files)).at(-1)!.cid
     const path = `${root}/${names[177]}`
-    expect((await bytesOf(reader.content.cat(path, {}, signal))).toString()).to.equal(names[177])
+    expect((await bytesOf(reader.content.cat(path, {}, ownWork(signal)))).toString()).to.equal(names[177])
     expect(await blocksOf(reader)).to.be.at.most(4)
     reader = await start()
     await connect(reader.libp2p, holder.libp2p)
-    const listed = await collectAll(reader.content.ls(root, signal))
+    const listed = await collectAll(reader.content.ls(root, ownWork(signal)))
     expect(listed.map(({ name }) => name).sort()).to.deep.equal([...names].sort())
-    expect(await codeThrown(() => collectAll(reader.content.ls(`${root}/absent`, signal)))).to.equal('E_PATH_NOT_FOUND')
+    expect(await codeThrown(() => collectAll(reader.content.ls(`${root}/absent`, ownWork(signal))))).to.equal(
+      'E_PATH_NOT_FOUND',
+    )
   })
 
   it('moves a block of exactly 2 MiB, and another after it', async () => {
@@ -126,7 +129,7 @@ describe('content between nodes', () => {
     holder = await start({ blocksPath })
     await connect(reader.libp2p, holder.libp2p)
     for (const [i, cid] of cids.entries())
-      expect(blocks[i]!.equals(await bytesOf(reader.content.cat(cid, {}, signal)))).to.equal(true)
+      expect(blocks[i]!.equals(await bytesOf(reader.content.cat(cid, {}, ownWork(signal))))).to.equal(true)
   })
 
   it('sends no block over 2 MiB, and goes on serving', async () => {
@@ -136,16 +139,16 @@ describe('content between nodes', () => {
     await connect(reader.libp2p, holder.libp2p)
     // Only this read is impatient. A short timeout for all blocks would also fail the next read on a busy machine.
     const brief = AbortSignal.timeout(500)
-    expect(await codeThrown(() => bytesOf(reader.content.cat(cids[0]!, {}, brief)))).to.equal('E_TIMEOUT')
+    expect(await codeThrown(() => bytesOf(reader.content.cat(cids[0]!, {}, ownWork(brief))))).to.equal('E_TIMEOUT')
     const [row] = await addFiles(holder, [{ path: 'small', bytes: Buffer.from('small') }])
-    expect((await bytesOf(reader.content.cat(row!.cid, {}, signal))).toString()).to.equal('small')
+    expect((await bytesOf(reader.content.cat(row!.cid, {}, ownWork(signal)))).toString()).to.equal('small')
   })
 
   it('brings content that is added after it was asked for', async () => {
     const bytes = randomBytes(3 * MIB)
     const elsewhere = await start()
     const [row] = await addFiles(elsewhere, [{ path: 'later', bytes }])
-    const reading = bytesOf(reader.content.cat(row!.cid, {}, signal))
+    const reading = bytesOf(reader.content.cat(row!.cid, {}, ownWork(signal)))
     // The want has reached the holder when its bitswap stream has come and gone.
     const { promise: asked, resolve } = Promise.withResolvers<void>()
     for (const connection of holder.libp2p.getConnections()) {
@@ -166,7 +169,7 @@ describe('content between nodes', () => {
     const [row] = await addFiles(holder, [{ path: 'file', bytes }])
     await addFiles(second, [{ path: 'file', bytes }])
     const parts: Uint8Array[] = []
-    for await (const part of reader.content.cat(row!.cid, {}, signal)) {
+    for await (const part of reader.content.cat(row!.cid, {}, ownWork(signal))) {
       if (parts.push(part) === 2) await holder.libp2p.stop()
     }
     expect(bytes.equals(Buffer.concat(parts))).to.equal(true)
@@ -177,15 +180,15 @@ describe('content between nodes', () => {
     const [row] = await addFiles(holder, [{ path: 'file', bytes }])
     const cancel = new AbortController()
     const first = codeThrown(async () => {
-      for await (const _ of reader.content.cat(row!.cid, {}, cancel.signal)) cancel.abort()
+      for await (const _ of reader.content.cat(row!.cid, {}, ownWork(cancel.signal))) cancel.abort()
     })
     expect(await first).to.equal('E_ABORTED')
-    expect(bytes.equals(await bytesOf(reader.content.cat(row!.cid, {}, signal)))).to.equal(true)
+    expect(bytes.equals(await bytesOf(reader.content.cat(row!.cid, {}, ownWork(signal))))).to.equal(true)
   })
 
   it('fetches little ahead of a slow reader', async () => {
     const [row] = await addFiles(holder, [{ path: 'file', bytes: randomBytes(32 * MIB) }])
-    const reading = reader.content.cat(row!.cid, {}, signal)[Symbol.asyncIterator]()
+    const reading = reader.content.cat(row!.cid, {}, ownWork(signal))[Symbol.asyncIterator]()
     await reading.next()
     let before = -1
     await until(async () => {
@@ -201,7 +204,7 @@ describe('content between nodes', () => {
   it('serves many readers of many files at once', async () => {
     const files = Array.from({ length: 16 }, (_, i) => ({ path: `f${i}`, bytes: randomBytes(2 * MIB + i) }))
     const rows = await addFiles(holder, files)
-    const got = await Promise.all(rows.map(({ cid }) => bytesOf(reader.content.cat(cid, {}, signal))))
+    const got = await Promise.all(rows.map(({ cid }) => bytesOf(reader.content.cat(cid, {}, ownWork(signal)))))
     expect(got.every((bytes, i) => bytes.equals(files[i]!.bytes))).to.equal(true)
   })
 
@@ -210,7 +213,7 @@ describe('content between nodes', () => {
     await connect(small.libp2p, holder.libp2p)
     const [row] = await addFiles(holder, [{ path: 'file', bytes: randomBytes(10 * MIB) }])
     // A read makes room by dropping the blocks that it has passed on.
-    expect((await bytesOf(small.content.cat(row!.cid, {}, signal))).byteLength).to.equal(row!.size)
+    expect((await bytesOf(small.content.cat(row!.cid, {}, ownWork(signal)))).byteLength).to.equal(row!.size)
     expect((await small.content.usage()).usedBytes).to.be.at.most(5 * MIB)
     expect(await codeThrown(() => addFiles(small, [{ path: 'x', bytes: randomBytes(6 * MIB) }]))).to.equal('E_QUOTA')
   })
@@ -224,12 +227,12 @@ describe('content between nodes', () => {
     ]
     const root = (await addFiles(holder, files)).at(-1)!.cid
     const { CarReader } = await import('@ipld/car')
-    const car = await CarReader.fromBytes(await bytesOf(reader.content.car(root, signal)))
+    const car = await CarReader.fromBytes(await bytesOf(reader.content.car(root, ownWork(signal))))
     expect((await car.getRoots()).map(String)).to.deep.equal([root])
     const blocks = await collectAll(car.blocks())
     expect(blocks).to.have.length(6)
     for (const { cid, bytes } of blocks) expect(cid.multihash.digest).to.deep.equal((await sha256.digest(bytes)).digest)
-    const stat = await reader.content.stat(root, signal)
+    const stat = await reader.content.stat(root, ownWork(signal))
     const dagSize = blocks.reduce((sum, block) => sum + block.bytes.byteLength, 0)
     expect(stat).to.deep.equal({ cid: root, type: 'directory', size: 0, dagSize, blocks: 6 })
   })
@@ -240,7 +243,8 @@ describe('content between nodes', () => {
       { path: 'd/e/f', bytes: Buffer.from('y') },
     ])
     const root = rows.at(-1)!.cid
-    const cat = (path: string): Promise<string> => codeThrown(() => bytesOf(reader.content.cat(path, {}, signal)))
+    const cat = (path: string): Promise<string> =>
+      codeThrown(() => bytesOf(reader.content.cat(path, {}, ownWork(signal))))
     expect(await cat('nonsense')).to.equal('E_CID_INVALID')
     expect(await cat(`${root}/none`)).to.equal('E_PATH_NOT_FOUND')
     expect(await cat(`${root}/file/below`)).to.equal('E_PATH_NOT_FOUND')
@@ -252,11 +256,11 @@ describe('content between nodes', () => {
     const lonely = await start({ limits: { quotaBytes: 2 ** 31, blockTimeoutMs: 200 } })
     await connect(lonely.libp2p, holder.libp2p)
     const absent = CID.createV1(raw.code, await sha256.digest(randomBytes(32))).toString()
-    const failure = await bytesOf(lonely.content.cat(absent, {}, signal)).catch((error: unknown) => error)
+    const failure = await bytesOf(lonely.content.cat(absent, {}, ownWork(signal))).catch((error: unknown) => error)
     expect(failure).to.have.property('code', 'E_CONTENT_NOT_FOUND')
     expect(failure).to.have.property('hint').that.contains(holder.libp2p.peerId.toString())
     const late = AbortSignal.timeout(50)
-    expect(await codeThrown(() => lonely.content.stat(absent, late))).to.equal('E_TIMEOUT')
+    expect(await codeThrown(() => lonely.content.stat(absent, ownWork(late)))).to.equal('E_TIMEOUT')
   })
 
   it('finds a holder through the DHT that it is not connected to', async () => {
@@ -264,7 +268,7 @@ describe('content between nodes', () => {
     const [row] = await addFiles(far, [{ path: 'file', bytes: Buffer.from('far away') }])
     const finder = await start({ findProviders: () => stream(far.libp2p.peerId) })
     await finder.libp2p.peerStore.patch(far.libp2p.peerId, { multiaddrs: far.libp2p.getMultiaddrs() })
-    expect((await bytesOf(finder.content.cat(row!.cid, {}, signal))).toString()).to.equal('far away')
+    expect((await bytesOf(finder.content.cat(row!.cid, {}, ownWork(signal)))).toString()).to.equal('far away')
   })
 
   it('tells of the blocks of an add in their order, the root last, however fast each is stored', async () => {
@@ -272,7 +276,9 @@ describe('content between nodes', () => {
     const told: string[] = []
     const onBlock = async (cid: CID): Promise<void> => void told.push(cid.toString())
     const file = { path: 'file', content: stream(randomBytes(9 * 2 ** 20)) }
-    const rows = await collectAll(node.content.add(stream(file), { wrapWithDirectory: false }, signal, { onBlock }))
+    const rows = await collectAll(
+      node.content.add(stream(file), { wrapWithDirectory: false }, ownWork(signal), { onBlock }),
+    )
     expect([told.length, told.at(-1)]).to.deep.equal([10, rows.at(-1)?.cid])
   })
 

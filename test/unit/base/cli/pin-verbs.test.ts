@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { exitCodeOf } from '../../../../node/base/host/errors.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { pinDocument, statusDocument } from '../../../helpers/content/fake-pins.ts'
 import { documents, verbStarter } from '../../../helpers/verb-starter.ts'
@@ -51,7 +52,7 @@ describe('verbs of pins', () => {
       const add: typeof pins.add = (path, options, signal) =>
         path.endsWith('/x')
           ? Promise.reject(new CodedError('E_PATH_NOT_FOUND', 'not there'))
-          : pins.add(path, options, signal)
+          : pins.add(path, options, ownWork(signal))
       const { run } = await start({ pins: { ...pins, add } })
       const { stdout, stderr, code } = await run(`pin add ${FAKE_CID} ${FAKE_CID}/x ${FAKE_CID}`, json)
       expect([documents(stdout).length, stderr, code]).to.deep.equal([2, '', 'E_PATH_NOT_FOUND'])

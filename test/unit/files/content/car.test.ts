@@ -15,6 +15,7 @@ import {
   stream,
   type ContentNode,
 } from '../../../helpers/content/content-node.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 
 const { signal } = new AbortController()
 
@@ -29,15 +30,15 @@ describe('CAR archives', () => {
       { path: 'docs/a.txt', content: stream(Buffer.from('hello')) },
       { path: 'docs/link', link: '../a.txt' },
     ]
-    const rows = await collectAll(from.content.add(stream(...entries), { wrapWithDirectory: false }, signal))
+    const rows = await collectAll(from.content.add(stream(...entries), { wrapWithDirectory: false }, ownWork(signal)))
     root = rows.at(-1)!.cid
-    archive = await bytesOf(from.content.car(root, signal))
+    archive = await bytesOf(from.content.car(root, ownWork(signal)))
   })
   after(() => Promise.all([from.stop(), to.stop()]))
 
   const importing = (bytes: Buffer) => {
     const entries = stream({ path: 'x', content: stream(bytes.subarray(0, 50), bytes.subarray(50)) })
-    return collectAll(to.content.add(entries, { wrapWithDirectory: false, car: true }, signal))
+    return collectAll(to.content.add(entries, { wrapWithDirectory: false, car: true }, ownWork(signal)))
   }
 
   it('refuses a DAG that is deeper, or has more links, than one pin may', async () => {
@@ -50,14 +51,14 @@ describe('CAR archives', () => {
 
   it('give another node all that one has, links too, under the same CID', async () => {
     expect((await importing(archive)).map(({ cid }) => cid)).to.deep.equal([root])
-    const found = await collectAll(to.content.walk(root, signal))
+    const found = await collectAll(to.content.walk(root, ownWork(signal)))
     expect(found.map(({ path, type, link }) => [path, type, link])).to.deep.equal([
       ['', 'directory', undefined],
       ['a.txt', 'file', undefined],
       ['link', 'symlink', '../a.txt'],
     ])
-    expect((await bytesOf(to.content.cat(`${root}/a.txt`, {}, signal))).toString()).to.equal('hello')
-    expect(await codeThrown(() => bytesOf(to.content.cat(`${root}/link`, {}, signal)))).to.equal('E_PATH_KIND')
+    expect((await bytesOf(to.content.cat(`${root}/a.txt`, {}, ownWork(signal)))).toString()).to.equal('hello')
+    expect(await codeThrown(() => bytesOf(to.content.cat(`${root}/link`, {}, ownWork(signal))))).to.equal('E_PATH_KIND')
   })
 
   const blockOf = async (code: number, content: string | Uint8Array) => {
@@ -70,7 +71,7 @@ describe('CAR archives', () => {
     return Buffer.from(writer.close())
   }
   const exported = async (cid: CID) => {
-    const reader = await CarReader.fromBytes(await bytesOf(to.content.car(cid.toString(), signal)))
+    const reader = await CarReader.fromBytes(await bytesOf(to.content.car(cid.toString(), ownWork(signal))))
     return (await collectAll(reader.cids())).map(String)
   }
 

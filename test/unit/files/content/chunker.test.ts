@@ -3,6 +3,7 @@ import { expect } from 'chai'
 import { UnixFS } from 'ipfs-unixfs'
 import { randomBytes } from 'node:crypto'
 import { whileReading } from '../../../../node/base/host/block-buffers.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 import { Chunker } from '../../../../node/files/content/chunker.ts'
 import { USUAL_LAYOUT } from '../../../../node/files/content/layout.ts'
 import { importLeaves } from '../../../../node/files/content/leaves.ts'
@@ -63,8 +64,12 @@ describe('the chunker', () => {
         }
         const hooks = isPushed ? { onBlock } : {}
         try {
-          const [added] = await collectAll(node.content.add(entries, { wrapWithDirectory: false }, signal, hooks))
-          const leaves = isPushed ? pushed.slice(0, -1) : await collectAll(node.content.cat(added!.cid, {}, signal))
+          const [added] = await collectAll(
+            node.content.add(entries, { wrapWithDirectory: false }, ownWork(signal), hooks),
+          )
+          const leaves = isPushed
+            ? pushed.slice(0, -1)
+            : await collectAll(node.content.cat(added!.cid, {}, ownWork(signal)))
           expect(Buffer.concat(leaves).equals(file)).to.equal(true)
         } finally {
           await node.stop()

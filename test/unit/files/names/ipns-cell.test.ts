@@ -15,6 +15,7 @@ import { IpnsResolver } from '../../../../node/files/names/ipns/resolver.ts'
 import { agreedNames } from '../../../../node/files/pins/marks/name-readers.ts'
 import { parsePath } from '../../../../protocols/shared/content-path.ts'
 import type { Log } from '../../../../node/base/telemetry/log.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { NameState } from '../../../helpers/content/fake-names.ts'
 import { NEVER, rawBlock } from '../../../helpers/content/pin-fixtures.ts'
@@ -244,7 +245,7 @@ describe('a name that follows an IPNS name', () => {
     records = new Records()
     cell = new Member(records)
     await publish(`/ipfs/${V1}`, 5)
-    await cell.importer.import('theirs', address, null, NEVER)
+    await cell.importer.import('theirs', address, null, ownWork(NEVER))
   })
 
   /** One that has found nothing yet, as a new leader. */
@@ -269,7 +270,7 @@ describe('a name that follows an IPNS name', () => {
 
   it('is imported again while the leader renews it, but not while somebody sets it', async () => {
     const follow = (meanwhile: () => unknown) =>
-      Object.assign(leader(), { meanwhile }).importer.follow('theirs', addressOf(keyIn(address)), NEVER)
+      Object.assign(leader(), { meanwhile }).importer.follow('theirs', addressOf(keyIn(address)), ownWork(NEVER))
     await publish(`/ipfs/${V2}`, 6)
     expect(await follow(() => leader().importer.run(NEVER))).to.deep.equal({ cid: V2, was: V1 })
     expect(await follow(() => cell.set('theirs', V1)).catch((error: CodedError) => error.code)).to.equal(
@@ -284,7 +285,7 @@ describe('a name that follows an IPNS name', () => {
     const put = async (value: string, sequence: number) =>
       records.put(recordKey(key), (await signRecord(third, value, sequence)).bytes)
     await put(`/ipfs/${V1}`, 1)
-    await cell.importer.import('a-first', key.toCID().toString(), null, NEVER)
+    await cell.importer.import('a-first', key.toCID().toString(), null, ownWork(NEVER))
     await put(`/ipfs/${V2}/nowhere`, 2)
     await publish(`/ipfs/${V2}`, 6)
     const other = leader()

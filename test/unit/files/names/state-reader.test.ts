@@ -5,8 +5,6 @@ import { signedAttestationCodec } from '../../../../consensus/chain/attestation-
 import { DOMAIN } from '../../../../consensus/chain/signed-bytes.ts'
 import { statementCodec } from '../../../../consensus/chain/signed-state.ts'
 import { generateKeyPair } from '@libp2p/crypto/keys'
-import { withCaller } from '../../../../node/base/http/call-signals.ts'
-import { OWNER } from '../../../../node/base/http/caller.ts'
 import { askState } from '../../../../node/files/names/peer-routes.ts'
 import { StateReader } from '../../../../node/files/names/state-reader.ts'
 import { outdated } from '../../../../node/mesh/calls/call-node.ts'
@@ -59,10 +57,10 @@ describe('a reader of another cell', () => {
       clock: { latest: () => ageMs },
       store: () => ({ getSync: () => undefined, put: async () => undefined }),
     })
-    const signal = withCaller(new AbortController().signal, OWNER, { stale })
     return reader.read({
       cell: 'alpha',
-      signal,
+      signal: new AbortController().signal,
+      stale,
       prove: async (_, { index }) => index,
       failure: (why) => new Error(why),
     })

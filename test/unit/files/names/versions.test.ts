@@ -3,7 +3,7 @@ import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { versionsOf } from '../../../../node/files/names/model.ts'
 import { keepVersions, removeName, renameName, revertName, setName } from '../../../../node/files/names/routes.ts'
 import { checkPins } from '../../../../node/files/pins/checks.ts'
-import { NamesCell, NamesMember, signalOf } from '../../../helpers/content/names-cell.ts'
+import { NamesCell, NamesMember, askerOf } from '../../../helpers/content/names-cell.ts'
 import { Crashed, Fuse } from '../../../helpers/storage/memory-sublevel.ts'
 import { Dice } from '../../../simulation/dice.ts'
 import { cidOf } from '../../consensus/cell-state/pins.ts'
@@ -17,7 +17,7 @@ describe('the versions of a name', () => {
   const failure = (work: Promise<unknown>) => work.then(() => undefined).catch((error) => error)
   function add(name: string, content: number, { keep, expiresInSeconds = 'never' }: any = {}) {
     cell.stored.add(cidOf(content))
-    return member.pins.add(cidOf(content), { expiresInSeconds, added: { name, keep } }, signalOf())
+    return member.pins.add(cidOf(content), { expiresInSeconds, added: { name, keep } }, askerOf())
   }
 
   beforeEach(() => {
@@ -54,7 +54,7 @@ describe('the versions of a name', () => {
   it('are pruned when a later one loses its expiry', async () => {
     await add('notes', 1, { keep: '1' })
     await add('notes', 2, { expiresInSeconds: 60 })
-    await member.pins.add(cidOf(2), { expiresInSeconds: 'never' }, signalOf())
+    await member.pins.add(cidOf(2), { expiresInSeconds: 'never' }, askerOf())
     await member.runTask('upkeep')
     expect(numbers('notes')).to.deep.equal([2])
   })
@@ -89,7 +89,7 @@ describe('the versions of a name', () => {
     })
     expect(remedy).to.match(/name revert site.*pin rm \w+ --all-claims.*name rm site/)
     await member.call(revertName, { name: 'site' })
-    await member.pins.remove(cidOf(2), signalOf(), { allClaims: true, dropsVersions: true })
+    await member.pins.remove(cidOf(2), askerOf(), { allClaims: true, dropsVersions: true })
     expect(numbers('site')).to.deep.equal([3, 1])
   })
 

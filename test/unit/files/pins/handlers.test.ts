@@ -1,12 +1,16 @@
 import { expect } from 'chai'
 import { MAX_REQUEST_BYTES } from '../../../../protocols/query/constants.ts'
 import { frameCodec, requestCodec } from '../../../../protocols/query/codec.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 import type { PinningAddOptions } from '../../../../node/app/start/operations.ts'
+import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
 import { pinningContent } from '../../../../node/files/pins/add/add-pinned.ts'
 import { answerPins } from '../../../../node/files/pins/answers.ts'
+import { create } from '../../../../node/files/pins/handlers.ts'
+import * as routes from '../../../../node/files/pins/routes.ts'
 import { collect } from '../../../helpers/collect.ts'
 import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
-import { fakePins, statusDocument } from '../../../helpers/content/fake-pins.ts'
+import { fakePins, pinDocument, statusDocument } from '../../../helpers/content/fake-pins.ts'
 
 const { signal } = new AbortController()
 const codeOf = (work: Promise<unknown>) =>
@@ -51,6 +55,29 @@ describe('the query for pins', () => {
   })
 })
 
+describe('a list of pins with sizes', () => {
+  it('asks the holders about the page that its caller sees', async () => {
+    const caller = { name: 'app', right: 'read', may: () => false }
+    const [pin, seen] = [pinDocument(), statusDocument()]
+    const operations = {
+      list: async () => ({ pins: [pin], next: null }),
+      // The owner's page is filled by a pin of a feature, which this caller does not see.
+      statuses: async (_filter, _page, asker) => ({
+        statuses: asker.caller === caller ? [{ ...seen, copies: [{ ...seen.copies[0], bytes: 42 }] }] : [],
+        next: null,
+      }),
+    }
+    const node = { pins: { operations }, metrics: createMetrics(), content: { local: { get: async () => undefined } } }
+    const { answer } = (await create(node).serveRoutes(routes)).find(({ route }) => route === routes.listPins)
+    const { pins } = await answer({
+      params: { limit: 1, sizes: true },
+      signal,
+      asker: { caller, signal, stale: false },
+    })
+    expect(pins.map(({ bytes }) => bytes)).to.deep.equal([42])
+  })
+})
+
 describe('adding and pinning in one step', () => {
   const add = async (options: Partial<PinningAddOptions>, files = ['a', 'b']) => {
     const calls: string[] = []
@@ -76,7 +103,7 @@ describe('adding and pinning in one step', () => {
     }
     const given = (async function* () {})()
     const rows: object[] = await collect(
-      pinningContent(parts as never).add(given, { wrapWithDirectory: false, ...options }, signal),
+      pinningContent(parts as never).add(given, { wrapWithDirectory: false, ...options }, ownWork(signal)),
     )
     return { keys: rows.map((row) => Object.keys(row)[0]), calls }
   }

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { CID } from 'multiformats/cid'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 import { noteChange } from '../../../../node/base/http/call-changes.ts'
 import { Handovers } from '../../../../node/files/pins/handovers.ts'
 import { LightClientPins } from '../../../../node/files/pins/remote-pins.ts'
@@ -29,7 +30,7 @@ describe('the content that a light node asks its cell to pin', () => {
       lookAt: () => lookAt(),
     })
   const pinsWith = (ask) => new LightClientPins({ own: { update: failing('E_PIN_UNKNOWN') }, ask, handovers })
-  const add = (ask, path = cid) => pinsWith(ask).add(path, {}, signal)
+  const add = (ask, path = cid) => pinsWith(ask).add(path, {}, ownWork(signal))
   const failToAdd = async (code) => expect(await codeThrown(() => add(failing(code)))).to.equal(code)
   const isKept = async (by = handovers) => (await Array.fromAsync(by.awaited())).includes(cid)
 
@@ -128,7 +129,7 @@ describe('the content that a light node asks its cell to pin', () => {
   })
 
   it('is kept for the target of an unanswered update', async () => {
-    await codeThrown(() => pinsWith(failing('E_TIMEOUT')).update('old', cid, { keep: false }, signal))
+    await codeThrown(() => pinsWith(failing('E_TIMEOUT')).update('old', cid, { keep: false }, ownWork(signal)))
     expect(await isKept()).to.equal(true)
   })
 

@@ -3,8 +3,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
 import { callerWithin } from '../../../../node/base/host/member-limit.ts'
-import { callerOf, withCaller } from '../../../../node/base/http/call-signals.ts'
-import { OWNER } from '../../../../node/base/http/caller.ts'
+import { OWNER, ownWork } from '../../../../node/base/http/caller.ts'
 import { requireModelRights } from '../../../../node/files/names/model-names.ts'
 import { demandNameIn } from '../../../../node/files/names/named-paths.ts'
 import { Removals } from '../../../../node/files/pins/claims/removals.ts'
@@ -23,7 +22,7 @@ import { cidOf } from '../../consensus/cell-state/pins.ts'
 const [SELF, DAY_MS, ALL] = [peer('A'), 86_400_000, { allClaims: true }]
 const PIN = CID.createV1(dagCbor.code, CID.parse(cidOf(1)).multihash).toString()
 const FORBIDDEN = { code: 'E_FORBIDDEN' }
-const as = (caller) => withCaller(new AbortController().signal, caller)
+const as = (caller) => ({ caller, signal: NEVER, stale: false })
 const token = (...rights) => as({ ...callerWithin(['pin.write', ...rights], 'app'), subject: 'app' })
 
 function openCell() {
@@ -40,8 +39,8 @@ function openCell() {
     },
   }
   const reopen = () => new Removals({ store, cell, now: () => clock.ms })
-  async function resolve(path, signal) {
-    demandNameIn(callerOf(signal), { membership: { self: { cell: 'home' } } }, path)
+  async function resolve(path, { caller }) {
+    demandNameIn(caller, { membership: { self: { cell: 'home' } } }, path)
     return CID.parse(path === '@tiny' ? PIN : path)
   }
   const [mesh, content] = [{ self: SELF, nameOf: String }, { resolve }]
@@ -56,7 +55,7 @@ function openCell() {
 }
 
 const claimed = (by) => (parts) => parts.claim(by)
-const added = (options) => (parts) => parts.pins.add(PIN, options, NEVER)
+const added = (options) => (parts) => parts.pins.add(PIN, options, ownWork(NEVER))
 /** How each feature pins, the right that ends its claim, and what `doctor` says after a removal. */
 const FEATURES = {
   readings: [claimed('readings:heat/site'), 'readings.forget:heat', /kept readings of heat/],
@@ -79,25 +78,25 @@ for (const [feature, [make, right, cost]] of Object.entries(FEATURES)) {
 
     it('is not removed or weakened without the right, in any number of steps', async () => {
       const { pins, light, cell } = parts
-      const signal = token(...OTHER_RIGHTS)
-      const [row] = (await pins.get(PIN, NEVER)).claims ?? [{ kind: 'owner', expires: null }]
+      const asker = token(...OTHER_RIGHTS)
+      const [row] = (await pins.get(PIN, ownWork(NEVER))).claims ?? [{ kind: 'owner', expires: null }]
       const weaker = { ...row, mode: 'recursive', replicationMin: 1, replicationMax: 1 }
       const line = { type: 'pin', line: 1, pin: { cid: PIN, owner: [weaker], names: [] } }
-      assert.equal((await collect(pins.import([line], {}, signal)))[0].code, 'E_FORBIDDEN')
+      assert.equal((await collect(pins.import([line], {}, asker)))[0].code, 'E_FORBIDDEN')
       for (const door of [pins, light]) {
         const steps = [
-          () => door.add(PIN, { name: 'mine', metadata: {} }, signal),
-          () => door.add(PIN, { mode: 'direct', expiresInSeconds: 1, replicationMax: 1 }, signal),
-          () => door.add(PIN, {}, signal),
-          () => door.update(PIN, cidOf(2), { keep: false }, signal),
-          () => door.remove(PIN, signal),
+          () => door.add(PIN, { name: 'mine', metadata: {} }, asker),
+          () => door.add(PIN, { mode: 'direct', expiresInSeconds: 1, replicationMax: 1 }, asker),
+          () => door.add(PIN, {}, asker),
+          () => door.update(PIN, cidOf(2), { keep: false }, asker),
+          () => door.remove(PIN, asker),
         ]
         for (const step of steps) await step().catch(({ code }) => assert.equal(code, 'E_FORBIDDEN'))
-        await assert.rejects(door.remove(PIN, signal, ALL), FORBIDDEN)
+        await assert.rejects(door.remove(PIN, asker, ALL), FORBIDDEN)
       }
       const { mode, max, expires = Infinity } = pinOf(cell.tree, PIN)
       assert.deepEqual([mode, max, expires > Date.now() + DAY_MS], ['recursive', 3, true])
-      if (feature !== 'a glyph') await assert.rejects(light.remove(PIN, NEVER, ALL), FORBIDDEN)
+      if (feature !== 'a glyph') await assert.rejects(light.remove(PIN, ownWork(NEVER), ALL), FORBIDDEN)
       assert.deepEqual(await parts.removals.findings(), [])
     })
 
@@ -116,7 +115,7 @@ for (const [feature, [make, right, cost]] of Object.entries(FEATURES)) {
 describe('a light node', () => {
   it('gives a name in place of a CID, but a limited one only with the right to read it', async () => {
     const { pins, light } = openCell()
-    assert.equal((await light.add('@tiny', {}, NEVER)).cid, PIN)
+    assert.equal((await light.add('@tiny', {}, ownWork(NEVER))).cid, PIN)
     await assert.rejects(serveLightClient(pins, 'get', ['@tiny'], NEVER, ['pin.read']), FORBIDDEN)
     assert.equal((await serveLightClient(pins, 'get', ['@tiny'], NEVER, ['pin.read', 'name.read'])).cid, PIN)
   })
@@ -125,7 +124,7 @@ describe('a light node', () => {
     const parts = openCell()
     await FEATURES['a glyph'][0](parts)
     await assert.rejects(serveLightClient(parts.pins, 'remove', [PIN], NEVER, ['pin.write']), FORBIDDEN)
-    await parts.light.remove(PIN, NEVER)
+    await parts.light.remove(PIN, ownWork(NEVER))
     assert.equal(pinOf(parts.cell.tree, PIN), undefined)
   })
 })
@@ -134,7 +133,7 @@ describe('a model', () => {
   it('keeps its number of earlier versions against a token without its right', async () => {
     const { pins } = openCell()
     const keeping = (keep) => ({ metadata: { type: 'model', keep } })
-    await pins.add(PIN, { follows: 'tiny', ...keeping('3') }, NEVER)
+    await pins.add(PIN, { follows: 'tiny', ...keeping('3') }, ownWork(NEVER))
     await assert.rejects(pins.add(PIN, keeping('0'), token()), FORBIDDEN)
     await pins.add(PIN, keeping('0'), token('model.write:tiny'))
   })
@@ -143,11 +142,11 @@ describe('a model', () => {
     it(`has its name moved on a ${role} node only with its right, unlike other followed names`, async () => {
       const { cell, pins, light } = openCell()
       const node = role === 'full' ? { cellState: cell } : { operations: { pins: light } }
-      const move = (cid, ...rights) => requireModelRights(node, callerOf(token(...rights)), [['tiny', cid]], NEVER)
+      const move = (cid, ...rights) => requireModelRights(node, [['tiny', cid]], token(...rights))
       await move(cidOf(2))
-      await pins.add(PIN, { follows: 'tiny' }, NEVER)
+      await pins.add(PIN, { follows: 'tiny' }, ownWork(NEVER))
       await move(cidOf(2))
-      await pins.add(PIN, { follows: 'tiny', metadata: { type: 'model' } }, NEVER)
+      await pins.add(PIN, { follows: 'tiny', metadata: { type: 'model' } }, ownWork(NEVER))
       await assert.rejects(move(cidOf(2), 'model.write:large'), FORBIDDEN)
       await move(cidOf(2), 'model.write:tiny')
       await move(PIN)
@@ -175,7 +174,7 @@ describe('the note of a removed pin', () => {
     await claim('job')
     clock.ms += 120_000
     assert.deepEqual(await removals.findings(), [])
-    await pins.remove(PIN, NEVER, ALL)
+    await pins.remove(PIN, ownWork(NEVER), ALL)
     assert.deepEqual(await removals.findings(), [])
   })
 

@@ -7,6 +7,7 @@ import { collect } from '../../../helpers/collect.ts'
 import { unhandledIn } from '../../../helpers/unhandled.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf } from '../../consensus/cell-state/pins.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 
 const { signal } = new AbortController()
 
@@ -40,7 +41,9 @@ describe('pins: what is agreed', () => {
       throw new CodedError('E_NO_QUORUM', 'no quorum')
     })
     const unhandled = await unhandledIn(async () => {
-      expect(await collect(pins.import(linesOf(1000), {}, signal)).then(() => 'none', codeOf)).to.equal('E_NO_QUORUM')
+      expect(await collect(pins.import(linesOf(1000), {}, ownWork(signal))).then(() => 'none', codeOf)).to.equal(
+        'E_NO_QUORUM',
+      )
     })
     expect(unhandled).to.deep.equal([])
     expect([asked > 1, ended]).to.deep.equal([true, asked])

@@ -3,6 +3,7 @@ import { CID } from 'multiformats/cid'
 import { Draft } from '../../../../consensus/cell-state/draft.ts'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
 import { steadyClock } from '../../../../node/base/host/wall-clock.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 import { COMMANDS } from '../../../../node/files/pins/commands.ts'
 import { publicSet, publicTerms, publicTermsSet } from '../../../../node/files/pins/marks/mark-commands.ts'
 import { AgreedPins } from '../../../../node/files/pins/pinset.ts'
@@ -28,7 +29,7 @@ describe('a public claim', () => {
     replica.state = { ...replica.state, tree: draft.tree }
   }
 
-  const claim = (options) => pins.add(cid, { ...options, publishes: true, marksPublic: true }, signal)
+  const claim = (options) => pins.add(cid, { ...options, publishes: true, marksPublic: true }, ownWork(signal))
   const mark = () => submit(requestOf(publicSet, { key: cid, mark: { isForeign: false } }))
   /** This is what a node proposes for a token while it knows of no mark. */
   const extend = () => pin(replica, 1, { mode: 'recursive', expires: null })
@@ -56,7 +57,7 @@ describe('a public claim', () => {
       await claim({ mode: 'direct', expiresInSeconds: 3600 })
       for (const step of steps) step()
       expect([modeAt(NOW), modeAt(NOW + HOUR_MS)]).to.deep.equal(['direct', undefined])
-      await pins.add(cid, { name: 'renamed' }, signal)
+      await pins.add(cid, { name: 'renamed' }, ownWork(signal))
       expect([modeAt(NOW), modeAt(NOW + HOUR_MS)]).to.deep.equal(['direct', undefined])
     })
 
@@ -65,7 +66,7 @@ describe('a public claim', () => {
     mark()
     const asLightClient = serveLightClient(pins, 'add', [cid, { expiresInSeconds: 7200 }], signal)
     expect(await asLightClient.catch(codeOf)).to.equal('E_FORBIDDEN')
-    await pins.add(cid, { expiresInSeconds: 7200 }, signal)
+    await pins.add(cid, { expiresInSeconds: 7200 }, ownWork(signal))
     expect([modeAt(NOW + HOUR_MS), modeAt(NOW + 2 * HOUR_MS)]).to.deep.equal(['direct', undefined])
     await claim({ mode: 'recursive', expiresInSeconds: 'never' })
     expect([modeAt(NOW + 2 * HOUR_MS), publicTerms.use(replica.tree).keys]).to.deep.equal(['recursive', 0])

@@ -5,6 +5,7 @@ import { Recovery } from '../../../../node/files/pins/reconciler.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, pin } from '../../consensus/cell-state/pins.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 
 const { signal } = new AbortController()
 const cid = cidOf(1)
@@ -46,26 +47,26 @@ function nodeA({ failed = ['A', 'B', 'C'], refusal }: { failed?: string[]; refus
 describe('pins: trying again', () => {
   it('one pin is tried again by those that are to hold it, and by nobody else', async () => {
     const { recovery, done } = nodeA()
-    expect(await recovery.run(cid, { local: false }, signal)).to.equal(2)
+    expect(await recovery.run(cid, { local: false }, ownWork(signal))).to.equal(2)
     expect(done).to.deep.equal([`A ${cid}`, `B ${cid}`])
   })
 
   it('without a name each member that is there is asked once', async () => {
     const { recovery, done } = nodeA({ failed: ['C'] })
-    expect(await recovery.run(undefined, { local: false }, signal)).to.equal(1)
+    expect(await recovery.run(undefined, { local: false }, ownWork(signal))).to.equal(1)
     expect(done.toSorted()).to.deep.equal(['A all', 'B all', 'C all'])
   })
 
   it('here alone asks nobody, the cell neither', async () => {
     const { recovery, done, states } = nodeA()
-    expect(await recovery.run(cid, { local: true }, signal)).to.equal(1)
+    expect(await recovery.run(cid, { local: true }, ownWork(signal))).to.equal(1)
     expect([done, states.read]).to.deep.equal([[`A ${cid}`], 0])
   })
 
   it('says who did not; to whom the pin is new, it is not yet to be tried again', async () => {
     const refused = async (refusal: string) =>
       nodeA({ refusal })
-        .recovery.run(cid, { local: false }, signal)
+        .recovery.run(cid, { local: false }, ownWork(signal))
         .catch((error: CodedError) => `${error.code} ${error.message}`)
     expect(await refused('E_PINS_BUSY')).to.equal('E_PINS_BUSY beta did not try again: no')
     expect(await refused('E_PIN_UNKNOWN')).to.equal(1)
@@ -85,7 +86,7 @@ describe('pins: trying again', () => {
       tracker: { recover: () => 0, statusOf: () => undefined },
       reconciler: { follow: async (one) => void followed.push(one) },
     })
-    expect(await recovery.run(cid, { local: false }, signal)).to.equal(1)
+    expect(await recovery.run(cid, { local: false }, ownWork(signal))).to.equal(1)
     expect(followed).to.deep.equal([cid])
   })
 })

@@ -4,6 +4,7 @@ import { serveLightClient } from '../../../../node/files/pins/serve-light-client
 import { codeThrown } from '../../../helpers/content/content-node.ts'
 import { FAKE_CID } from '../../../helpers/api/fake-operations.ts'
 import { fakePins } from '../../../helpers/content/fake-pins.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 
 const { signal } = new AbortController()
 const page = { limit: 10 }
@@ -20,12 +21,12 @@ describe('pins of a light node', () => {
 
   it('go to its cell, and with `local` stay on the node itself', async () => {
     const { pins, own, asked } = guest()
-    await pins.add(FAKE_CID, { name: 'n' }, signal)
-    await pins.add(FAKE_CID, { name: 'n', local: true }, signal)
-    await pins.list({}, page, signal)
-    await pins.list({ local: true, name: 'n' }, page, signal)
-    await pins.statuses({}, { ...page, local: false }, signal)
-    await pins.statuses({}, { ...page, local: true }, signal)
+    await pins.add(FAKE_CID, { name: 'n' }, ownWork(signal))
+    await pins.add(FAKE_CID, { name: 'n', local: true }, ownWork(signal))
+    await pins.list({}, page, ownWork(signal))
+    await pins.list({ local: true, name: 'n' }, page, ownWork(signal))
+    await pins.statuses({}, { ...page, local: false }, ownWork(signal))
+    await pins.statuses({}, { ...page, local: true }, ownWork(signal))
     expect(asked).to.deep.equal(['add', 'list', 'statuses'])
     expect(own).to.deep.equal([
       `pins.add "${FAKE_CID}" {"name":"n"}`,
@@ -40,7 +41,7 @@ describe('pins of a light node', () => {
     await new LightClientPins({ own: fakePins([]), ask }).statuses(
       { statuses: ['pin_error'] },
       { ...page, local: false },
-      signal,
+      ownWork(signal),
     )
     expect(asked).to.deep.equal([[{ statuses: ['pin_error'] }, page]])
     const calls: string[] = []
@@ -58,8 +59,8 @@ describe('pins of a light node', () => {
       return { recovered: 3 }
     }
     const pins = new LightClientPins({ own: fakePins(own), ask })
-    expect(await pins.recover(undefined, { local: false }, signal)).to.deep.equal({ recovered: 5 })
-    expect(await pins.recover(undefined, { local: true }, signal)).to.deep.equal({ recovered: 2 })
+    expect(await pins.recover(undefined, { local: false }, ownWork(signal))).to.deep.equal({ recovered: 5 })
+    expect(await pins.recover(undefined, { local: true }, ownWork(signal))).to.deep.equal({ recovered: 2 })
     expect(asked).to.deep.equal([['recover', [null, { local: false }]]])
   })
 

@@ -13,6 +13,7 @@ import { newSeeds, rounds } from '../../../helpers/seeds.ts'
 import { Dice } from '../../../simulation/dice.ts'
 import { peer, type Body } from '../../consensus/cell-state/cell.ts'
 import { cellOf } from '../../consensus/cell-state/pins.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 
 const BLOCKS = Array.from({ length: 40 }, (_, n) => rawBlock(`content ${n}`))
 const CIDS = BLOCKS.map(({ cid }) => String(cid))
@@ -120,7 +121,7 @@ class Member {
       const whole = held.filter(({ state }) => state === 'pinned').map(({ cid }) => cid)
       return held.length === whole.length && String(whole.sort()) === String(this.agreed)
     })
-    const named = await this.pins.list({ name: 'n' }, { limit: 100 })
+    const named = await this.pins.list({ name: 'n' }, { limit: 100 }, ownWork(NEVER))
     expect(named.pins.map(({ cid }) => cid).sort()).to.deep.equal(this.agreed)
     await this.pins.known()
   }
@@ -187,7 +188,7 @@ describe('the pins of a full node across restarts', () => {
     await member.pins.known()
     expect(member.store.blocks.size).to.equal(BLOCKS.length)
     expect(await member.pins.summary()).to.include({ pinned: 0, underWay: BLOCKS.length })
-    const { statuses } = await member.pins.statuses({}, { limit: 100, local: true }, NEVER)
+    const { statuses } = await member.pins.statuses({}, { limit: 100, local: true }, ownWork(NEVER))
     expect(statuses.map(({ copies }) => copies[0]!.status)).not.to.include('unexpectedly_unpinned')
     const killed = member.kill()
     gate.resolve()
@@ -206,7 +207,7 @@ describe('the pins of a full node across restarts', () => {
       return (await member.pins.summary()).failed === BLOCKS.length
     })
     for (const { cid, bytes } of BLOCKS) await member.store.put(cid, bytes)
-    const { recovered } = await member.pins.recover(undefined, { local: true }, NEVER)
+    const { recovered } = await member.pins.recover(undefined, { local: true }, ownWork(NEVER))
     expect(recovered).to.be.within(17, BLOCKS.length)
     await member.rest()
     await member.stop()

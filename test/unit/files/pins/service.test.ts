@@ -11,6 +11,7 @@ import { MemoryBlocks } from '../../../helpers/content/pin-fixtures.ts'
 import { unhandledIn } from '../../../helpers/unhandled.ts'
 import { peer, type Replica } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, pin } from '../../consensus/cell-state/pins.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 
 interface Listener {
   onChanged: (keys: readonly string[]) => void
@@ -119,7 +120,7 @@ describe('the pins of a full node', () => {
     return pins
   }
   const named = async (pins: NodePins): Promise<string[]> =>
-    (await pins.list({ name: 'n' }, { limit: 10 })).pins.map(({ name }) => name)
+    (await pins.list({ name: 'n' }, { limit: 10 }, ownWork(AbortSignal.any([])))).pins.map(({ name }) => name)
 
   it('are placed on connected members, unless the minimum or the user needs another', async () => {
     cell.replica = cellOf('ABC')

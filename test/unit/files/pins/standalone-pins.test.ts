@@ -9,6 +9,7 @@ import { MemorySublevel, type Rows } from '../../../helpers/storage/memory-suble
 import { MemoryBlocks, NEVER } from '../../../helpers/content/pin-fixtures.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 import { cidOf } from '../../consensus/cell-state/pins.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 
 describe('the pins of a node that is in no cell', () => {
   let rows: Rows
@@ -38,7 +39,7 @@ describe('the pins of a node that is in no cell', () => {
     return pin?.state === 'pinned' ? pin.mode : undefined
   }
   const pinned = async (pins: OwnPins, number: number, mode: PinMode = 'recursive') => {
-    await pins.add(cidOf(number), { mode }, NEVER)
+    await pins.add(cidOf(number), { mode }, ownWork(NEVER))
     await until(async () => (await held(number)) === mode)
   }
 

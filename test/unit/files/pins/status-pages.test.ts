@@ -4,6 +4,7 @@ import { StatusPages } from '../../../../node/files/pins/status.ts'
 import type { PinFilter, PinPage, PinStatus } from '../../../../node/app/start/operations.ts'
 import { peer } from '../../consensus/cell-state/cell.ts'
 import { cellOf, cidOf, pin } from '../../consensus/cell-state/pins.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 
 const { signal } = new AbortController()
@@ -51,7 +52,7 @@ describe('pins: looking at many', () => {
 
   inFull.it('a status that is rare is found, however many others come before', async () => {
     const { look } = nodeA(500, [333, 444])
-    const { statuses, next } = await look.statuses(wanted, { limit: 100, local: false }, signal)
+    const { statuses, next } = await look.statuses(wanted, { limit: 100, local: false }, ownWork(signal))
     expect([statuses.map(({ cid }) => cid), next]).to.deep.equal([[cidOf(333), cidOf(444)], null])
   })
 
@@ -61,7 +62,7 @@ describe('pins: looking at many', () => {
     const found: string[] = []
     for (let after: string | null | undefined; after !== null;) {
       const more = after === undefined ? {} : { after }
-      const { statuses, next } = await look.statuses(wanted, { limit: 10, local: false, ...more }, signal)
+      const { statuses, next } = await look.statuses(wanted, { limit: 10, local: false, ...more }, ownWork(signal))
       expect(statuses.length).to.be.within(1, 10)
       found.push(...statuses.map(({ cid }) => cid))
       after = next
@@ -71,20 +72,20 @@ describe('pins: looking at many', () => {
 
   inFull.it('goes on until the page is full or the pins end', async () => {
     const { look } = nodeA(2_000, [3, 1_500, 1_999])
-    const first = await look.statuses(wanted, { limit: 2, local: false }, signal)
-    const rest = await look.statuses(wanted, { limit: 2, local: false, after: first.next! }, signal)
+    const first = await look.statuses(wanted, { limit: 2, local: false }, ownWork(signal))
+    const rest = await look.statuses(wanted, { limit: 2, local: false, after: first.next! }, ownWork(signal))
     const cids = [first, rest].map(({ statuses }) => statuses.map(({ cid }) => cid))
     expect([cids, rest.next]).to.deep.equal([[[cidOf(3), cidOf(1_500)], [cidOf(1_999)]], null])
   })
 
   it('of this node alone: what is allocated to it, as it is here, without asking the cell', async () => {
     const { look, calls } = nodeA(3, [])
-    await look.statuses({ name: 'n' }, { limit: 10, local: true }, signal)
-    await look.status(cidOf(0), { local: true }, signal)
+    await look.statuses({ name: 'n' }, { limit: 10, local: true }, ownWork(signal))
+    await look.status(cidOf(0), { local: true }, ownWork(signal))
     expect(calls).to.deep.include({ agreed: 0, applied: 2, filters: [{ name: 'n', allocatedTo: peer('A') }] })
-    const other = await look.statuses({ allocatedTo: 'B' }, { limit: 10, local: true }, signal)
+    const other = await look.statuses({ allocatedTo: 'B' }, { limit: 10, local: true }, ownWork(signal))
     expect([other, calls.applied]).to.deep.equal([{ statuses: [], next: null }, 2])
-    await look.status(cidOf(0), { local: false }, signal)
+    await look.status(cidOf(0), { local: false }, ownWork(signal))
     expect(calls.agreed).to.equal(1)
   })
 })

@@ -21,6 +21,7 @@ import {
 import { Part } from '../../../../consensus/cell-state/tree-part.ts'
 import type { Entry } from '../../../../consensus/raft/index.ts'
 import { collectGarbage } from '../../../../node/base/host/heap.ts'
+import { ownWork } from '../../../../node/base/http/caller.ts'
 import { openDatabase, type Database } from '../../../../node/base/storage/database.ts'
 import type { SnapshotBlocks } from '../../../../node/mesh/cell/state/block-store.ts'
 import { CellMachine } from '../../../../node/mesh/cell/state/machine.ts'
@@ -288,7 +289,10 @@ describe('cell: folding recent values into the stored state', () => {
     model.add({ type: 'scatter', table: '~k', seed: 1, count: 100, bytes: 10 })
     model.add({ type: 'epoch-attest', epoch: 1, t: null })
     await member.catchUp()
-    const [folded, validators] = [member.machine.attested, nodeSource(node as never, AbortSignal.any([])).validators()]
+    const [folded, validators] = [
+      member.machine.attested,
+      nodeSource(node as never, ownWork(AbortSignal.any([]))).validators(),
+    ]
     await member.stop()
     expect([folded, (await validators).pending?.attested]).to.deep.equal([undefined, model.last])
   })

@@ -4,7 +4,7 @@ import { codeOf, messageOf } from '../../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../../protocols/shared/unless-aborted.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
-import { OWNER } from '../../../../base/http/caller.ts'
+import { OWNER, ownWork } from '../../../../base/http/caller.ts'
 import { listNames } from '../../../../files/names/index.ts'
 import {
   agreedNames,
@@ -135,7 +135,7 @@ export class Catalog {
 
   async #lookUp(cid: string, signal: AbortSignal): Promise<Pinned | undefined> {
     try {
-      return pinnedOf(await readsOf(this.#node.operations.pins, true).get(cid, signal))
+      return pinnedOf(await readsOf(this.#node.operations.pins, true).get(cid, ownWork(signal)))
     } catch (error) {
       if (codeOf(error) === 'E_PIN_UNKNOWN') return undefined
       throw error
@@ -160,7 +160,11 @@ export class Catalog {
     const gone = new Set(this.pins.keys())
     const list = async (local: boolean): Promise<void> => {
       for (let after: string | null | undefined; after !== null && !this.isCut;) {
-        const page = await reads.list(local ? { local } : {}, { limit: PAGE, ...(after && { after }) }, briefly(signal))
+        const page = await reads.list(
+          local ? { local } : {},
+          { limit: PAGE, ...(after && { after }) },
+          ownWork(briefly(signal)),
+        )
         for (const pin of page.pins) {
           const isListed = !gone.delete(pin.cid) && this.pins.has(pin.cid)
           if (!isListed) this.#set(pin.cid, pinnedOf(pin))

@@ -5,6 +5,7 @@ import { backoffMs } from '../../../../../protocols/shared/backoff.ts'
 import { messageOf } from '../../../../../protocols/shared/errors.ts'
 import { bad, good, type Finding } from '../../../../base/host/findings.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
+import { ownWork } from '../../../../base/http/caller.ts'
 import type { KeptHead } from '../../hosting/index.ts'
 import { hosting } from '../../hosting/index.ts'
 import { beginPeriod, claimsOn, hashAtHolders, staysPut } from '../../../../files/pins/index.ts'
@@ -35,7 +36,7 @@ export async function holdersOf(
   isContinued = false,
 ): Promise<string[]> {
   if (pinOf(node.cellState!.tree, cid) === undefined) return []
-  const { copies } = await node.operations.pins.status(cid, { local: false, isContinued }, signal)
+  const { copies } = await node.operations.pins.status(cid, { local: false, isContinued }, ownWork(signal))
   return copies.filter(({ status }) => status === 'pinned').map(({ peerId }) => peerId)
 }
 
