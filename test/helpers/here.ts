@@ -12,7 +12,7 @@ import type { Ended, RunOptions } from './kairos.ts'
 const NEVER = new AbortController().signal
 
 /** From the bundle, as users get it. Like the program itself, this falls back to the sources when they are newer. */
-const bundle = freshBundle()
+const bundle = process.env['TEST_EXTRAS'] === undefined ? freshBundle() : undefined
 const { runCommand } =
   bundle === undefined ? await import('../../node/app/start/command-line.ts') : new Parts(bundle).load('commands.js')
 

@@ -4,7 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 export const ROOT = join(import.meta.dirname, '../..')
-export const BIN = join(ROOT, 'node/bin.js')
+/** A run with `--alone` starts the program from its sources, because the bundle has every extra. */
+const IS_ALONE = process.env['TEST_EXTRAS'] !== undefined
+export const BIN = join(ROOT, IS_ALONE ? 'test/tools/bin-alone.ts' : 'node/bin.js')
 
 /** Keeps the records of `add` and `get` out of the home of whoever runs the tests. */
 export const TEST_STATE = { XDG_STATE_HOME: join(tmpdir(), 'kairos-test-state') }

@@ -3,6 +3,7 @@ import { appendFileSync } from 'node:fs'
 import { matchesGlob } from 'node:path'
 import { bundle } from '../../bootstrap/build/bundle.js'
 import { freshBundle } from '../../node/fresh-bundle.js'
+import { isCoreTest, listNeededExtras } from './runner/alone.ts'
 import { addCounts, printCounts, readLines, type Counts } from './runner/counts.ts'
 import { runWithCoverage } from './runner/coverage.ts'
 import { findFeatureTests } from './runner/features.ts'
@@ -15,14 +16,16 @@ import { filesOf, findPlace, QUICK, TIERS, type Mode } from './tiers.ts'
 
 /**
  * Runs the tiers, the features, or the folders and files of `test/` that its arguments name.
- * `--sample` runs them at the size of the tier `quick`. Flags other than this one and `--coverage` go to mocha.
+ * `--sample` runs them at the size of the tier `quick`. `--alone` gives each file only the extras that it needs.
+ * `core` names the quick tests that need none, whose sample always runs without extras.
+ * Flags other than these and `--coverage` go to mocha.
  * `TEST_PASSED` names a list of files to skip, to which each file that passes is added.
  * `TEST_TOTALS` names a file that collects the counts of several runs.
  */
 const { TEST_PASSED: passedList, TEST_TOTALS: totalsFile, CI } = process.env
 
 const args = process.argv.slice(2).filter((word) => word !== '--coverage')
-const given = args.filter((word) => word !== '--sample')
+const given = args.filter((word) => word !== '--sample' && word !== '--alone')
 const firstFlag = given.findIndex((word) => word.startsWith('-'))
 const flags = firstFlag < 0 ? [] : given.splice(firstFlag)
 const ignored: string[] = []
@@ -30,8 +33,13 @@ while (flags.includes('--ignore')) ignored.push(flags.splice(flags.indexOf('--ig
 // CI must install what a test needs, so a test that skips itself there is a failure.
 if (CI === 'true') flags.push('--forbid-pending')
 const names = given.length > 0 ? given : ['quick']
-process.env['TEST_SAMPLE'] = String(args.includes('--sample') || names.every((name) => name === 'quick'))
-const selections = names.map((name) => (filesOf(name).length > 0 ? filesOf(name) : findFeatureTests(name)))
+const isSample = args.includes('--sample') || names.every((name) => name === 'quick' || name === 'core')
+process.env['TEST_SAMPLE'] = String(isSample)
+const isAlone = args.includes('--alone')
+const selections = names.map((name) => {
+  if (name === 'core') return filesOf('quick').filter(isCoreTest)
+  return filesOf(name).length > 0 ? filesOf(name) : findFeatureTests(name)
+})
 const unknown = names.find((_, at) => selections[at]!.length === 0)
 if (unknown !== undefined) {
   console.error(
@@ -49,13 +57,21 @@ const files = slowestFirst(
 if (passed.length > 0) console.log(`Skipping ${passed.length} files that have passed.`)
 const results: Counts[] = []
 
+/** @returns the value of `TEST_EXTRAS` for a file. Without one, it gets the whole program. */
+function chooseExtras(file: string): string | undefined {
+  if (isAlone) return listNeededExtras(file).join()
+  return isSample && isCoreTest(file) ? '' : undefined
+}
+
 async function runTogether(some: string[], options: string[]): Promise<void> {
-  if (some.length > 0) results.push((await runMocha('mocha', [MOCHA, ...some, ...options, ...flags])).counts)
+  for (const [TEST_EXTRAS, group] of Map.groupBy(some, chooseExtras))
+    results.push((await runMocha('mocha', [MOCHA, ...group, ...options, ...flags], { env: { TEST_EXTRAS } })).counts)
 }
 
 async function runOne(dealt: string, worker: number): Promise<void> {
   const player = findPlayer(dealt)
-  const { counts, output } = await runSeparately(player.file, [...flags, ...player.flags], worker)
+  const TEST_EXTRAS = chooseExtras(player.file)
+  const { counts, output } = await runSeparately(player.file, [...flags, ...player.flags], worker, { TEST_EXTRAS })
   process.stdout.write(output)
   results.push(counts)
   if (passedList !== undefined && counts.failures + counts.pending === 0) appendFileSync(passedList, `${dealt}\n`)

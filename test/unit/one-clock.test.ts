@@ -3,6 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT } from '../helpers/kairos.ts'
 import { declaredList } from '../../node/base/host/catalog.ts'
+import '../../node/features.ts'
 
 const sources = globSync('{node,protocols,consensus}/**/*.ts', { cwd: ROOT })
   .filter(

@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { readFileSync } from 'node:fs'
 import { declaredList } from '../../../node/base/host/catalog.ts'
+import '../../../node/features.ts'
 
 describe('the typed events of the library', () => {
   it('has a type for the data of every event that a feature declares', () => {

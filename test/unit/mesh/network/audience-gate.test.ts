@@ -1,5 +1,4 @@
 import { expect } from 'chai'
-import '../../../../node/features.ts'
 import { gateAudiences } from '../../../../node/mesh/network/patches/limit-gates.ts'
 
 const OF_CELL = ['signals', 'oscillators', 'registers'].map((kind) => `/kairos/cell-${kind}/1/MESH/home`)

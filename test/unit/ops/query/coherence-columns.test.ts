@@ -1,5 +1,4 @@
 import { expect } from 'chai'
-import '../../../../node/features.ts'
 import { queryHeader } from '../../../../node/ops/query/rows.ts'
 import { QuerySums } from '../../../../node/ops/query/sums.ts'
 

@@ -1,5 +1,4 @@
 import { expect } from 'chai'
-import '../../../../node/features.ts'
 import { doctorRows } from '../../../../node/ops/query/answers.ts'
 import { matchesPattern, parseConditions, parseOrder } from '../../../../node/ops/query/conditions.ts'
 import { present } from '../../../../node/ops/query/present.ts'

@@ -1,7 +1,6 @@
 import { expect } from 'chai'
 import { QuerySums } from '../../../../node/ops/query/sums.ts'
 import { walk, type WalkInit } from '../../../../node/ops/query/walk.ts'
-import '../../../../node/features.ts'
 import { inFull } from '../../../helpers/in-full.ts'
 
 const crowd = Array.from({ length: 10_000 }, (_, at) => ({

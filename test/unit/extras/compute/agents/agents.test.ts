@@ -5,7 +5,6 @@ import { sharedBarrier } from '../../../../../node/extras/compute/agents/steps/b
 import { methodsOfScript } from '../../../../../node/extras/compute/agents/calls.ts'
 import { Engine } from '../../../../../node/extras/compute/agents/engine.ts'
 import { blameOf, Retries } from '../../../../../node/extras/compute/agents/retries.ts'
-import '../../../../../node/features.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { inFull } from '../../../../helpers/in-full.ts'
 

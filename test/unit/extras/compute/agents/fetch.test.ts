@@ -8,7 +8,6 @@ import { covers, parseRights } from '../../../../../node/base/http/right-list.ts
 import { Engine } from '../../../../../node/extras/compute/agents/engine.ts'
 import { fetchWhole, outboundOf } from '../../../../../node/extras/compute/agents/fetch.ts'
 import { createSkills, Fetcher } from '../../../../../node/extras/compute/agents/index.ts'
-import '../../../../../node/features.ts'
 import { inFull } from '../../../../helpers/in-full.ts'
 
 const PUBLIC = '203.0.113.7'
