@@ -3,13 +3,13 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { defineCommand, requestOf } from '../../consensus/cell-state/index.ts'
-import { registerFeatures } from '../../node/base/host/catalog.ts'
+import { allFeatures, registerFeatures } from '../../node/base/host/catalog.ts'
 import { defineFeature } from '../../node/base/host/feature.ts'
 import { afterTrial, declareFormat, ownFormats } from '../../node/base/host/trial.ts'
 import { defineRoute } from '../../node/base/http/route.ts'
 import { serve } from '../../node/base/http/serve.ts'
 import { nothing } from '../../node/base/http/shapes.ts'
-import { FEATURES } from '../../node/features.ts'
+import '../../node/features.ts'
 import { loadCommands } from '../../node/mesh/cell/command-table.ts'
 
 const since = (await loadCommands()).version + 1
@@ -38,5 +38,5 @@ const feature = defineFeature({
     }),
   }),
 })
-registerFeatures([...FEATURES, feature])
+registerFeatures([...allFeatures(), feature])
 await import('../../node/main.ts')

@@ -7,7 +7,7 @@ import { ROOT } from '../helpers/kairos.ts'
 import { needs } from '../helpers/systems.ts'
 import { Inputs } from '../tools/release/inputs.ts'
 import { runSuites, type Options } from '../tools/release/run.ts'
-import { SUITES, type Suite } from '../tools/release/suites.ts'
+import { EXTENDED_SUITES, SUITES, type Suite } from '../tools/release/suites.ts'
 import { readTree } from '../tools/release/tree.ts'
 import { readLines } from '../tools/runner/counts.ts'
 
@@ -143,7 +143,7 @@ describe('the inputs of this project’s release check', () => {
   let listVoided: (path: string) => Record<string, string[]>
   before(() => {
     const tree = readTree(ROOT)
-    const parts = SUITES.flatMap((suite) =>
+    const parts = [...SUITES, ...EXTENDED_SUITES].flatMap((suite) =>
       (suite.parts?.() ?? [{ name: suite.name, files: [] }]).map((part) => ({ suite, part })),
     )
     const keysOf = (inputs: Inputs) => parts.map(({ suite, part }) => inputs.keyOf(suite, part))
@@ -169,6 +169,23 @@ describe('the inputs of this project’s release check', () => {
     expect(voided).to.include.keys('code', 'quick', 'package', 'full', 'page', 'interop', 'internet', 'long')
     expect(voided).not.to.have.any.keys('models', 'containers', 'desktop', 'windows', 'appliance')
     expect(voided.planted).to.deep.equal(['test/world/mutants/allocation-counts-as-copy.story'])
+  })
+
+  it('tie an extra only to the tests that need it, unless every node loads the file', () => {
+    const voided = listVoided('node/extras/compute/jobs/assigner.ts')
+    expect(voided).to.include.keys('code', 'quick', 'package')
+    expect(voided.full).to.include.members([
+      'test/integration/extras/compute/jobs.test.ts',
+      'test/integration/app/verbs.test.ts',
+    ])
+    const ofPins = 'test/integration/files/pins-drain.test.ts'
+    expect(voided.full).not.to.include(ofPins)
+    expect(listVoided('node/extras/compute/jobs/commands.ts').full).to.include(ofPins)
+  })
+
+  it('tie a story to the extras that its sentences use', () => {
+    const { full } = listVoided('node/extras/files/folders/sync/folder.ts')
+    expect(full).to.include('test/world/stories/folders.story').and.not.include('test/world/stories/scrub.story')
   })
 
   it('tie every planted fault to the simulator', () => {

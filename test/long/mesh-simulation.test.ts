@@ -1,29 +1,16 @@
 import { expect } from 'chai'
-import { laterSeeds, rounds } from '../helpers/seeds.ts'
-import { replayOf } from '../simulation/mesh/command.ts'
+import { laterSeeds } from '../helpers/seeds.ts'
 import { MESH_MUTANTS } from '../simulation/mesh/mutants.ts'
 import { OPTIONS } from '../simulation/mesh/options.ts'
 import { huntMesh, simulateMesh } from '../simulation/mesh/run.ts'
 
 const BUDGET_MS = 60_000
-const SCHEDULES = rounds(60)
 const FORK_WITHIN = 10_000
 
 describe('whole meshes, for long', function () {
   this.timeout(0)
 
   for (const nodes of [4, 7, 10]) {
-    it(`of ${nodes} keep every invariant in ${SCHEDULES} schedules`, async () => {
-      const all: string[] = []
-      for (const seed of laterSeeds(SCHEDULES)) {
-        const { violation, reached } = await simulateMesh({ ...OPTIONS, nodes, seed })
-        expect(violation, replayOf({ ...OPTIONS, nodes, seed })).to.equal(undefined)
-        all.push(...reached)
-      }
-      for (const what of ['summaries', 'mesh', 'frequency', 'dissent', 'clocks'])
-        expect(all.filter((one) => one === what).length, what).to.be.above(SCHEDULES / 4)
-    })
-
     it(`of ${nodes} fork in one of ${FORK_WITHIN} schedules with one more at fault than may be`, async () => {
       const faulty = Math.floor((nodes - 1) / 3) + 1
       for (const seed of laterSeeds(FORK_WITHIN)) {

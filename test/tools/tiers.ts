@@ -27,6 +27,7 @@ export const TIERS: Record<string, Tier> = {
     folders: { faults: 'shared', integration: 'shared', world: 'separate', simulated: 'simulated', alone: 'serial' },
   },
   long: { folders: { long: 'separate', 'simulated-long': 'simulated' } },
+  searches: { folders: { searches: 'separate' } },
   browser: { folders: { browser: 'serial' }, setup: [CHROMIUM, 'bootstrap/build/package.js'] },
   page: { folders: { page: 'serial' }, setup: [CHROMIUM, 'bootstrap/build/page.js'] },
   interop: { folders: { interop: 'serial' } },
@@ -49,7 +50,7 @@ export const QUICK = [
 ].map((name) => `test/integration/${name}.test.ts`)
 
 /** This file limits the time of an election, which holds only on an idle machine. */
-const TIMED = 'test/long/cell.test.ts'
+const TIMED = 'test/searches/cell.test.ts'
 
 /** @param name - a tier, or a folder or file of `test/` */
 export function filesOf(name: string): string[] {

@@ -3,8 +3,10 @@ import { existsSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { ROOT } from '../helpers/kairos.ts'
 import { MUTANTS } from '../simulation/world/mutants.ts'
-import { SUITES } from '../tools/release/suites.ts'
-import { TIERS } from '../tools/tiers.ts'
+import { EXTENDED_SUITES, SUITES as RELEASE_SUITES } from '../tools/release/suites.ts'
+import { filesOf, TIERS } from '../tools/tiers.ts'
+
+const SUITES = [...RELEASE_SUITES, ...EXTENDED_SUITES]
 
 describe('the check of a release', () => {
   const names = SUITES.map(({ name }) => name)
@@ -17,18 +19,13 @@ describe('the check of a release', () => {
     const commands = [...SUITES.map(({ command }) => command), readFileSync(join(ROOT, '.ci/check-rust'), 'utf8')]
     const named = commands.flatMap((command) => [...command.matchAll(/npm run (\S+)/g)].map(([, name]) => name))
     const testing = Object.keys(scripts).filter((name) => /^(test|check):/.test(name))
-    expect([...named, 'test:full', 'test:interop', 'check:release']).to.include.members(testing)
+    expect([...named, 'test:full', 'test:interop', 'check:release', 'check:extended']).to.include.members(testing)
   })
 
-  it('runs the long tier before the packaging', () => {
-    expect(names.slice(names.indexOf('planted') + 1)).to.have.members([
-      'models',
-      'containers',
-      'desktop',
-      'windows',
-      'appliance',
-    ])
-    expect(names.indexOf('long')).to.be.below(names.indexOf('planted'))
+  it('finds every planted fault with its first command', () => {
+    expect(RELEASE_SUITES.map(({ name }) => name)).to.include.members(['long', 'planted'])
+    const planting = filesOf('searches').filter((file) => /MUTANTS/.test(readFileSync(file, 'utf8')))
+    expect(planting).to.deep.equal([])
   })
 
   it('has a part for each planted fault, which depends on the files that the fault changes', () => {
@@ -40,8 +37,8 @@ describe('the check of a release', () => {
   })
 
   it('names only inputs that exist', () => {
-    const parts = names.slice(names.indexOf('planted')).flatMap(partsOf)
-    expect(parts.flatMap(({ only }) => only!).filter((path) => !existsSync(path))).to.deep.equal([])
+    const parts = SUITES.flatMap(({ parts }) => parts?.() ?? [])
+    expect(parts.flatMap(({ only }) => only ?? []).filter((path) => !existsSync(path))).to.deep.equal([])
   })
 
   it('has the time of each suite in the manual', () => {

@@ -3,7 +3,7 @@ import { DamagedCell, type Harm } from '../../helpers/storage/damage-table.ts'
 
 type Case = [kind: string, harm: Harm, refusals: string[]]
 
-/** A few rows of the table of test/long/damage.test.ts. */
+/** A few rows of the table of test/searches/damage.test.ts. */
 const ALONE: Case[] = [
   ['cell/state/*.ldb', 'cut', []],
   ['cell/log/*.log', 'cut', ['E_CELL_LOG_CORRUPT']],

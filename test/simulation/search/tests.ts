@@ -8,16 +8,16 @@ import { filesOf } from '../../tools/tiers.ts'
 /** A test file tries consecutive seeds from `TEST_SEED` on. The step is a prime, so that `SEED % n` varies too. */
 const SEED_STEP = 10_007
 
-const longFiles = (...names: string[]) => names.map((name) => `test/long/${name}.test.ts`)
+const searchFiles = (...names: string[]) => names.map((name) => `test/searches/${name}.test.ts`)
 const isRandom = (file: string) => /from 'fast-check'|\brounds\(/.test(readFileSync(file, 'utf8'))
 
 /** These searches repeat test files with new seeds. `rounds` multiplies the cases of each run. */
 export const SEARCHES: Record<string, () => { files: string[]; rounds?: number }> = {
-  recovery: () => ({ files: longFiles('chain-recovery') }),
-  crowd: () => ({ files: longFiles('mesh-crowd') }),
+  recovery: () => ({ files: searchFiles('chain-recovery') }),
+  crowd: () => ({ files: searchFiles('mesh-crowd') }),
   properties: () => ({ files: ['property', 'unit'].flatMap(filesOf).filter(isRandom), rounds: 10 }),
-  kills: () => ({ files: longFiles('extras/agents', 'blocks', 'cell', 'content-pins', 'pins') }),
-  damage: () => ({ files: longFiles('damage') }),
+  kills: () => ({ files: searchFiles('extras/agents', 'blocks', 'cell', 'content-pins', 'pins') }),
+  damage: () => ({ files: searchFiles('damage') }),
 }
 
 interface SearchOptions {

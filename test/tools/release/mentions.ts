@@ -7,7 +7,7 @@ export function isDocument(path: string): boolean {
 }
 
 /** @returns whether the file is a test, or a story that is dealt out as one */
-export const isTest = (path: string): boolean => /\.test\.ts$|^test\/world\/(?:slow|mutants)\//.test(path)
+export const isTest = (path: string): boolean => /\.test\.ts$|^test\/world\/(?:stories|slow|mutants)\//.test(path)
 
 export const folderOf = (path: string): string => path.split('/', 2).join('/')
 

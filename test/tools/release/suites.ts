@@ -21,6 +21,8 @@ export interface Suite {
   parts?: () => Part[]
   /** It reads the sources of other tests, so that a change of any test voids its passes. */
   readsAllTests?: true
+  /** Each of its parts depends on the core and on the extras that it needs, and not on the whole program. */
+  tracksExtras?: true
   needsRoot?: true
   /** Debian's packages. */
   debian?: string
@@ -33,11 +35,11 @@ function testTier(name: string): string {
   return `npm test -- ${name}`
 }
 
-/** Makes a part of each test file or story of a tier, except those of the ignored file. */
-function partsOf(tier: string, ignored?: string): () => Part[] {
+/** Makes a part of each test file or story of a tier, except those of the ignored files. */
+function partsOf(tier: string, ...ignored: string[]): () => Part[] {
   return () =>
     filesOf(tier)
-      .filter((file) => file !== ignored)
+      .filter((file) => !ignored.includes(file))
       .flatMap((file) => {
         const simulator = findPlace(file).mode === 'simulated' ? ['test/simulation/system/mocha.ts'] : []
         // The runner starts the simulator and the tier's setup, so no test names them.
@@ -67,6 +69,7 @@ const script =
   (): Part[] => [{ name, files }]
 
 const PLANTED = 'test/long/world-mutants.test.ts'
+const REAL_RELEASE = 'test/long/extras/update-built.test.ts'
 const SIMULATOR = ['test/simulation', 'test/world/story-files.ts']
 const RELEASES = ['bootstrap/build', 'bootstrap/release']
 const CONTAINERS = [
@@ -86,29 +89,40 @@ const RUST = 'npm run build:wasm -- --install'
 const FAULTS = 'curl strace mosquitto age swtpm swtpm-tools tpm2-tools openssl lsof nodejs procps python3'
 const PROVERS = 'spin z3 gcc libc6-dev'
 
-/** Everything that must pass on a release. The quick suites come first, and those of packaging last. */
+/** The tests of the program, which `check:release` runs. The quick suites come first. */
 export const SUITES: Suite[] = [
   { name: 'frozen', command: 'node test/tools/check-frozen.ts', parts: script('frozen', 'test/tools/check-frozen.ts') },
   { name: 'code', command: 'npm run check:code', readsAllTests: true },
   { name: 'quick', command: testTier('quick'), parts: partsOf('quick'), readsAllTests: true, debian: FAULTS },
-  { name: 'package', command: 'npm run check:package', parts: script('package', 'test/tools/check-package.ts', VERBS) },
   { name: 'docs', command: 'npm run docs' },
-  { name: 'wasm', command: '.ci/check-rust' },
-  { name: 'proofs', command: 'npm run prove', parts: script('proofs', 'test/tools/prove.ts'), debian: PROVERS },
+  {
+    name: 'proofs',
+    command: 'npm run prove',
+    parts: script('proofs', 'test/tools/prove.ts'),
+    tracksExtras: true,
+    debian: PROVERS,
+  },
   { name: 'browser', command: testTier('browser'), parts: partsOf('browser'), debian: 'chromium' },
   {
     name: 'full',
-    // The suite `package` runs the test of all verbs, on the installed program.
-    command: `${testTier('full')} --ignore ${VERBS}`,
-    parts: partsOf('full', VERBS),
+    command: testTier('full'),
+    parts: partsOf('full'),
+    tracksExtras: true,
     needsRoot: true,
     debian: FAULTS,
   },
-  { name: 'page', command: testTier('page'), parts: partsOf('page'), debian: 'chromium firefox-esr nginx-light' },
+  {
+    name: 'page',
+    command: testTier('page'),
+    parts: partsOf('page'),
+    tracksExtras: true,
+    debian: 'chromium firefox-esr nginx-light',
+  },
   {
     name: 'interop',
     command: `${RUST} && npm run build:firmware -- --install && ${testTier('interop')}`,
     parts: partsOf('interop'),
+    tracksExtras: true,
     debian:
       'nginx-light prometheus prometheus-alertmanager chrony etcd-server etcd-client postgresql openssl openssh-client python3-venv tshark sox alsa-utils qemu-user qemu-system-arm libatomic1-arm64-cross libstdc++6-arm64-cross',
     conda: { go: 'go', ipfs: 'kubo', 'kube-apiserver': 'kubernetes-server' },
@@ -117,18 +131,35 @@ export const SUITES: Suite[] = [
     name: 'internet',
     command: testTier('internet'),
     parts: partsOf('internet'),
+    tracksExtras: true,
     needsRoot: true,
     debian: 'iproute2 nftables conntrack gcc libc6-dev curl miniupnpd-nftables chromium firefox-esr unbound',
     conda: { go: 'go' },
   },
   {
     name: 'long',
-    command: `${testTier('long')} --ignore ${PLANTED}`,
-    parts: partsOf('long', PLANTED),
+    command: `${testTier('long')} --ignore ${PLANTED} --ignore ${REAL_RELEASE}`,
+    parts: partsOf('long', PLANTED, REAL_RELEASE),
+    tracksExtras: true,
     needsRoot: true,
     debian: FAULTS,
   },
   { name: 'planted', command: `npm test -- ${PLANTED}`, parts: listPlantedFaults },
+]
+
+/** The searches of seeds and the builds of packages, which `check:extended` runs. */
+export const EXTENDED_SUITES: Suite[] = [
+  {
+    name: 'searches',
+    command: testTier('searches'),
+    parts: partsOf('searches'),
+    tracksExtras: true,
+    needsRoot: true,
+    debian: FAULTS,
+  },
+  { name: 'package', command: 'npm run check:package', parts: script('package', 'test/tools/check-package.ts', VERBS) },
+  { name: 'update', command: `npm test -- ${REAL_RELEASE}`, parts: script('update', REAL_RELEASE) },
+  { name: 'wasm', command: '.ci/check-rust' },
   {
     name: 'models',
     command: testTier('models'),

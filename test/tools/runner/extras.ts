@@ -4,8 +4,8 @@ import { Mentions } from '../release/mentions.ts'
 import { extraOf } from './only-extras.ts'
 
 const TABLE = 'node/features.ts'
-/** A test that imports one of these tables, or what makes them, is about the whole program. */
-const READS_ALL = /^import \{[^}]*\b(?:FEATURES|ERRORS|ROUTES|VERBS|createWholeProgram)\b/m
+/** A test that imports one of these tables, or opens what a release has stored, is about the whole program. */
+const READS_ALL = /^import \{[^}]*\b(?:FEATURES|ERRORS|ROUTES|VERBS|createWholeProgram|storeOf)\b/m
 const IMPORTS_TABLE = /^import '[./]*node\/features\.ts'/m
 const IMPORT = /^(?:import|export) (?!type )(?:[^'=]* from )?'(\.[^']+)'/gm
 const LAZY_IMPORT = /\bimport\('(\.[^']+)'\)/g
@@ -115,6 +115,7 @@ export class Extras {
         ...[...find(CALLED), ...titled].flatMap((word) => this.#words.get(word) ?? []),
         ...find(CONFIGURED).flatMap((name) => this.#sections.get(name.toLowerCase()) ?? []),
         ...titled.flatMap((name) => this.#features.get(name) ?? []),
+        ...capture(code, /node\/extras\/(\w+\/[\w-]+)\//g).filter((extra) => this.#files.has(extra)),
         ...this.#importedBy(file),
       ]
     })

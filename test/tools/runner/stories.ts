@@ -3,6 +3,7 @@ import { basename } from 'node:path'
 
 /** These files have a test for each story of a folder, whose title is the story's name. Together they are too slow for one core. */
 const STORIES: Record<string, string> = {
+  'test/world/stories.test.ts': 'test/world/stories',
   'test/long/world-stories.test.ts': 'test/world/slow',
   'test/long/world-mutants.test.ts': 'test/world/mutants',
 }
