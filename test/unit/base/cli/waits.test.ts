@@ -1,4 +1,5 @@
 import { expect } from 'chai'
+import { mock } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Waits } from '../../../../node/base/cli/waits.ts'
 import { until } from '../../../helpers/until.ts'
@@ -13,7 +14,12 @@ describe('a wait of a command', () => {
   })
 
   it('is not named if it ends soon, and passes its result on', async () => {
-    expect(await waits.during('the node', Promise.resolve(7))).to.equal(7)
+    // A busy machine may stall for longer than the patience, so the clock stands still while the wait begins.
+    const nowMs = performance.now()
+    const clock = mock.method(performance, 'now', () => nowMs)
+    const short = waits.during('the node', Promise.resolve(7))
+    clock.mock.restore()
+    expect(await short).to.equal(7)
     void waits.during('the cell', NEVER)
     await until(() => said.length > 0)
     expect(said).to.deep.equal(['Waiting for the cell…'])
