@@ -1,6 +1,7 @@
 // What `kairos up` does, for a node that runs in the caller's process.
 import { Readable, Writable } from 'node:stream'
 import { meshIdOf, parseTicket, routesOf } from '../protocols/admission/index.ts'
+import { elsewhere, suggest } from '../protocols/shared/advice.ts'
 import { CodedError } from '../protocols/shared/errors.ts'
 // oxlint-disable-next-line import/no-unassigned-import -- it registers the features
 import './features.ts'
@@ -32,7 +33,7 @@ export async function joinMesh(ticket: string | KairosNode, options: InvitedOpti
   if (ticket instanceof KairosNode) return bringUp(options, (io) => setUpThrough(io, ticket, options), ticket.addresses)
   if (typeof ticket !== 'string')
     throw new CodedError('E_USAGE', 'joinMesh needs a ticket as its first argument', {
-      hint: 'give the text from `await node.invite()` or from `kairos invite -q`',
+      hint: suggest`give the text from \`await node.invite()\` or from ${elsewhere('invite', ['-q'])}`,
     })
   // A text that is no ticket must leave no directory behind.
   const addresses = routesOf(parseTicket(ticketIn(ticket)))

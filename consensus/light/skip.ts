@@ -1,3 +1,4 @@
+import { elsewhere, suggest } from '../../protocols/shared/advice.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { CommitCertificate, Validator } from '../../wasm/bft/types.ts'
 import type { EpochHeader } from '../chain/types.ts'
@@ -150,6 +151,6 @@ export function foreign(mesh: Uint8Array, expected: Uint8Array): CodedError {
 function fromTheFuture(height: number, time: number, now: number): CodedError {
   const ahead = Math.round((time - now) / 1000)
   return new CodedError('E_LIGHT_CLOCK', `epoch ${height} is ${ahead} s ahead of the clock of this machine`, {
-    hint: 'check the clock of this machine. If it is right, do not trust the epoch, because the validators’ clocks were ahead; their operators can correct that with `kairos time reset`',
+    hint: suggest`check the clock of this machine. If it is right, do not trust the epoch, because the validators’ clocks were ahead; their operators can correct that with ${elsewhere('time reset', [], { on: 'cells' })}`,
   })
 }

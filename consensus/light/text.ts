@@ -1,3 +1,4 @@
+import { elsewhere, suggest } from '../../protocols/shared/advice.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 
 const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567'
@@ -47,7 +48,7 @@ export function parseCheckpoint(text: string): Checkpoint {
   const cid = parseCid(cidPart)
   if (digits !== undefined && cid !== undefined) return { height: Number(digits), cid }
   throw new CodedError('E_LIGHT_CHECKPOINT_TEXT', 'a checkpoint must have the form HEIGHT:CID', {
-    hint: 'ask somebody you trust for the output of `kairos epoch ls -l`',
+    hint: suggest`ask somebody you trust for the output of ${elsewhere('epoch ls', ['-l'], { on: 'cells' })}`,
   })
 }
 

@@ -1,3 +1,4 @@
+import { elsewhere, quoted, suggest } from '../../protocols/shared/advice.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import { cidOf } from '../chain/cid.ts'
 import type { EpochHeader } from '../chain/types.ts'
@@ -193,7 +194,7 @@ function notPassed({ height }: Checkpoint, target: number): CodedError {
     )
   }
   return new CodedError('E_LIGHT_CHECKPOINT', `the path in the file does not pass the checkpoint ${height}`, {
-    hint: `export a file that begins at the checkpoint: kairos epoch export ${target} --from ${height}`,
+    hint: suggest`export a file that begins at the checkpoint: ${quoted(elsewhere('epoch export', [`${target}`, '--from', `${height}`]), '')}`,
   })
 }
 

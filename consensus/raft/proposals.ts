@@ -1,4 +1,4 @@
-import { RECOVER, suggest } from '../../protocols/shared/advice.ts'
+import { kairos, RECOVER, suggest } from '../../protocols/shared/advice.ts'
 import { CodedError } from '../../protocols/shared/errors.ts'
 import type { Applied } from './ports.ts'
 
@@ -105,7 +105,7 @@ export class Proposals {
 
 export function noQuorum(what: string): CodedError {
   return new CodedError('E_NO_QUORUM', `the cell has no leader that a majority follows; ${what}`, {
-    hint: suggest`\`kairos cell status\` shows which members are missing; start them, or wait for an election. Meanwhile, reads work with --stale. If a majority is lost for good, run ${RECOVER}`,
+    hint: suggest`${kairos('cell status')} shows which members are missing; start them, or wait for an election. Meanwhile, reads work with --stale. If a majority is lost for good, run ${RECOVER}`,
   })
 }
 

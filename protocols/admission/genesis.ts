@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import type { z } from 'zod'
+import { elsewhere, suggest } from '../shared/advice.ts'
 import { CodedError, messageOf } from '../shared/errors.ts'
 import { foundersSchema, genesisCodec, genesisSchema } from './codec.ts'
 import {
@@ -216,7 +217,7 @@ function sum(weights: number[]): number {
 
 function invalid(message: string, cause?: unknown): CodedError {
   return new CodedError('E_GENESIS_INVALID', `genesis: ${message}`, {
-    hint: 'compare with the output of `kairos genesis create`; every member must hold the same file',
+    hint: suggest`compare with the output of ${elsewhere('genesis create')}; every member must hold the same file`,
     cause,
   })
 }

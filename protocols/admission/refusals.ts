@@ -1,23 +1,28 @@
+import { elsewhere, kairos, suggest, type Advice } from '../shared/advice.ts'
 import { CodedError } from '../shared/errors.ts'
 
 export interface Refusal {
   /** What was wrong, true for both sides. */
   message: string
   /** What the refused side can do. */
-  hint: string
+  hint: string | Advice
   /** What the refusing side can do. */
-  refuserHint: string
+  refuserHint: string | Advice
 }
 
-const NEW_TICKET = 'ask a member of the mesh for a new ticket (`kairos invite`) and `kairos join` with it'
+const NEW_TICKET = suggest`ask a member of the mesh for a new ticket (${elsewhere('invite')}) and ${kairos('join')} with it`
 /** The refused command may be `up` or `join`. */
-const OTHER_TICKET = 'ask a member of the mesh for a new ticket (`kairos invite`), and repeat the command with it'
-const THEIR_TICKET = 'if the peer belongs here, give it a new ticket (`kairos invite`)'
+const OTHER_TICKET = suggest`ask a member of the mesh for a new ticket (${elsewhere('invite')}), and repeat the command with it`
+const THEIR_TICKET = `if the peer belongs here, give it a new ticket (${kairos('invite')})`
 const ATTACK = 'nothing to do, unless the peer is one of yours: then its files are damaged or forged'
 const UPDATE = 'run the same release of Kairos on both nodes'
 const UPGRADE = 'upgrade the node that runs the earlier release'
 
-const refusal = (message: string, hint: string, refuserHint: string): Refusal => ({ message, hint, refuserHint })
+const refusal = (message: string, hint: string | Advice, refuserHint: string | Advice): Refusal => ({
+  message,
+  hint,
+  refuserHint,
+})
 
 /** Every code with which admission refuses (spec.md, "Refusals"). */
 export const REFUSALS = {
@@ -35,24 +40,24 @@ export const REFUSALS = {
   E_CERT_REVOKED: refusal(
     'the node was revoked, or its certificate comes from a revoked node',
     'ask the operator of the cell; another key needs another ticket',
-    'nothing to do: `kairos members` shows who belongs here',
+    `nothing to do: ${kairos('members')} shows who belongs here`,
   ),
   E_MEMBER_LEFT: refusal('the node has left its cell', NEW_TICKET, THEIR_TICKET),
   E_MEMBER_UNCONFIRMED: refusal(
     'the cell was restored or recovered, and its owner has not confirmed the node since',
-    'run `kairos share confirm` on the restored or recovered node',
-    'if the node still belongs here, run `kairos share confirm`; otherwise remove it with `kairos member rm`',
+    suggest`run ${elsewhere('share confirm')} on the restored or recovered node`,
+    `if the node still belongs here, run ${kairos('share confirm')}; otherwise remove it with ${kairos('member rm')}`,
   ),
   E_OPERATOR_LEFT: refusal(
     'the operator of the node has left the mesh, or was voted out',
     'stop the node, or ask an operator to admit the cell again',
-    'nothing to do: `kairos validators` shows the operators',
+    `nothing to do: ${kairos('validators')} shows the operators`,
   ),
   E_CERT_EXPIRED: refusal('a certificate in the chain has expired', NEW_TICKET, THEIR_TICKET),
   E_CERT_SIGNATURE: refusal('a certificate was altered or not signed by its issuer', NEW_TICKET, ATTACK),
   E_CERT_DEPTH: refusal(
     'the certificate chain is longer than 4',
-    'run `kairos member grant NODE issue` for the inviting node, or ask a node nearer to a founder for a ticket',
+    suggest`run ${elsewhere('member grant', ['NODE', 'issue'])} for the inviting node, or ask a node nearer to a founder for a ticket`,
     'invite the peer from a node nearer to a founder',
   ),
   E_CERT_CROSSES_CELLS: refusal(
@@ -63,7 +68,7 @@ export const REFUSALS = {
   E_CERT_NOT_FROM_GENESIS: refusal(
     'the certificate chain does not start at a founder of this mesh, or at a node that is known to be granted the right to invite',
     NEW_TICKET,
-    'if the peer is a full node that you trust, run `kairos recover --line` there, and accept its line here',
+    suggest`if the peer is a full node that you trust, run ${elsewhere('recover', ['--line'])} there, and accept its line here`,
   ),
   E_CERT_RIGHTS: refusal(
     'a certificate grants more rights than its issuer has',
@@ -77,7 +82,7 @@ export const REFUSALS = {
   ),
   E_KEY_WEAK: refusal(
     'the key is not a strictly valid ed25519 key',
-    'make a new identity with `kairos init`; only ed25519 keys are admitted',
+    `make a new identity with ${kairos('init')}; only ed25519 keys are admitted`,
     'nothing to do: such keys are never admitted',
   ),
   E_TICKET_USED: refusal('the ticket has been used up', OTHER_TICKET, THEIR_TICKET),
@@ -99,7 +104,7 @@ export const REFUSALS = {
   ),
   E_TICKET_RIGHTS: refusal(
     'the ticket grants more rights than its issuer has',
-    'ask for a ticket from a node that may invite. To invite into a new cell, a node needs the right `found`; `kairos member grant NODE issue` lets a node invite into its own cell',
+    suggest`ask for a ticket from a node that may invite. To invite into a new cell, a node needs the right \`found\`; ${elsewhere('member grant', ['NODE', 'issue'])} lets a node invite into its own cell`,
     'only a full node with the right `issue` can invite into its own cell; inviting a new cell needs the right `found`',
   ),
   E_TICKET_NOT_ISSUER: refusal(

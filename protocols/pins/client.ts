@@ -1,4 +1,5 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
+import { kairos } from '../shared/advice.ts'
 import { anySignal } from '../shared/any-signal.ts'
 import { asError, CodedError, messageOf } from '../shared/errors.ts'
 import { readFrames, writeFrame } from '../shared/frames.ts'
@@ -51,7 +52,7 @@ export async function askPins(
     if (deadline.aborted) throw new CodedError('E_TIMEOUT', 'the node did not answer in time', { cause: error })
     if (beforeSending !== undefined && stream !== undefined && !isAnswered)
       throw new CodedError('E_OUTCOME_UNKNOWN', 'the full node did not answer, and may have changed the pin', {
-        hint: 'look at `kairos pin ls` before you try again',
+        hint: `look at ${kairos('pin ls')} before you try again`,
         cause: error,
       })
     if (error instanceof CodedError) throw error

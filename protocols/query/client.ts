@@ -1,4 +1,5 @@
 import type { Libp2p, PeerId, Stream } from '@libp2p/interface'
+import { kairos } from '../shared/advice.ts'
 import { anySignal } from '../shared/any-signal.ts'
 import { openEagerStream, sendRequest } from '../shared/eager-stream.ts'
 import { asError, CodedError, messageOf } from '../shared/errors.ts'
@@ -70,7 +71,7 @@ function failure(cause: unknown, wasOpen: boolean): CodedError {
   }
   if (wasOpen) return new CodedError('E_QUERY_PROTOCOL', `the answer was interrupted: ${messageOf(cause)}`, { cause })
   return new CodedError('E_PEER_UNREACHABLE', `the peer cannot be reached: ${messageOf(cause)}`, {
-    hint: '`kairos peers` shows which peers are connected',
+    hint: `${kairos('peers')} shows which peers are connected`,
     cause,
   })
 }

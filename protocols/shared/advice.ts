@@ -48,6 +48,8 @@ export interface Action extends Command {
   from?: Command
   /** The node must be stopped first or restarted afterwards, or the command needs a directory without a node. */
   needs?: 'stop' | 'restart' | 'empty-directory'
+  /** The sentence only names the command, which may lack its arguments, so a program must not run it. */
+  isMention?: true
 }
 
 export interface Advice {
@@ -66,9 +68,27 @@ export function onNodes(...names: string[]): Pick<Command, 'on' | 'names'> {
   return { on: 'nodes', names }
 }
 
-export function formatCommand({ verb, args }: Command): string {
-  const words = args.map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
-  return `\`${['kairos', verb, ...words].join(' ')}\``
+/** What stands on both sides of a command in a sentence. */
+type Quote = '`' | '"' | ''
+
+/** Names a command for the node that gives the advice. The command line adds that node's `--path` to it. */
+export function kairos(line: string, quote: Quote = '`'): string {
+  return `${quote}kairos ${line}${quote}`
+}
+
+/** Names a command for another machine. Only `suggest` keeps the place, so a plain template must not hold this. */
+export function elsewhere(verb: string, args: readonly string[] = [], terms: ActionTerms = {}): Action {
+  return command(verb, args, { on: 'nodes', ...terms, isMention: true })
+}
+
+export function formatCommand({ verb, args }: Command, quote: Quote = '`'): string {
+  const words = args.map((word) => (/^[\w@%+=:,./…-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+  return kairos([verb, ...words].join(' '), quote)
+}
+
+/** For a sentence that puts other quotes than backticks around its commands. */
+export function quoted(action: Action, quote: Quote): Advice {
+  return phrase(formatCommand(action, quote), action)
 }
 
 /** The tag of a template in which each action becomes its command. Other advice brings its actions along. */
@@ -79,8 +99,20 @@ export function suggest(texts: TemplateStringsArray, ...values: (string | number
   })
   return {
     text: texts.map((text, at) => text + (parts[at]?.text ?? '')).join(''),
-    actions: parts.flatMap(({ actions }) => actions),
+    actions: actionsOf(parts),
   }
+}
+
+/** Mentions come last, because programs take the first action for the usual choice. */
+function actionsOf(parts: readonly Advice[]): Action[] {
+  const all = parts.flatMap(({ actions }) => actions)
+  return [...all.filter(({ isMention }) => !isMention), ...all.filter(({ isMention }) => isMention)]
+}
+
+/** The protocols between peers carry only a sentence. Its commands are for the place from which it has come. */
+export function fromElsewhere(text: string, place: Pick<Command, 'on' | 'names'>): Advice {
+  const lines = text.matchAll(/(?<=([`"]))kairos ([a-z-]+(?: [a-z][a-z-]*)?)((?: [^ `"]+)*)\1/g)
+  return phrase(text, ...lines.map(([, , verb, args]) => elsewhere(verb!, args!.split(' ').slice(1), place)))
 }
 
 /** Words such as "start it" that stand for an action without spelling out its command. */
@@ -94,7 +126,7 @@ export function toAdvice(advice: string | Advice): Advice {
 
 export function joinAdvice(all: readonly (string | Advice)[], separator = ' '): Advice {
   const parts = all.map(toAdvice)
-  return { text: parts.map(({ text }) => text).join(separator), actions: parts.flatMap(({ actions }) => actions) }
+  return { text: parts.map(({ text }) => text).join(separator), actions: actionsOf(parts) }
 }
 
 interface Hinting {

@@ -1,4 +1,5 @@
 import type { Stream } from '@libp2p/interface'
+import { kairos } from './advice.ts'
 import { anySignal } from './any-signal.ts'
 import type { Codec } from './codec.ts'
 import { CodedError, messageOf } from './errors.ts'
@@ -99,7 +100,7 @@ class RequestDeadline {
     if (brokenCode !== undefined)
       return new CodedError(brokenCode, `the answer was interrupted: ${messageOf(cause)}`, { cause })
     return new CodedError('E_PEER_UNREACHABLE', `the peer cannot be reached: ${messageOf(cause)}`, {
-      hint: '`kairos peers` shows which peers are connected',
+      hint: `${kairos('peers')} shows which peers are connected`,
       cause,
     })
   }

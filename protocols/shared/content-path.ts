@@ -4,6 +4,7 @@ import { base36upper } from 'multiformats/bases/base36'
 import { base64, base64url } from 'multiformats/bases/base64'
 import type { MultibaseDecoder } from 'multiformats/bases/interface'
 import { CID } from 'multiformats/cid'
+import { kairos } from './advice.ts'
 import { CodedError } from './errors.ts'
 
 export interface ContentPath {
@@ -68,7 +69,7 @@ export function parsePath(text: string): ContentPath {
     return { root: parseCid(first.trimEnd()), segments: segments.filter((segment) => segment !== '') }
   } catch (cause) {
     throw new CodedError('E_CID_INVALID', `"${first}" is not a CID`, {
-      hint: 'give CID or CID/path/in/it, as `kairos add` and `kairos ls` print them, or @NAME',
+      hint: `give CID or CID/path/in/it, as ${kairos('add')} and ${kairos('ls')} print them, or @NAME`,
       cause,
     })
   }

@@ -1,3 +1,4 @@
+import { kairos } from './advice.ts'
 import { CodedError } from './errors.ts'
 
 /**
@@ -9,6 +10,6 @@ import { CodedError } from './errors.ts'
 export function assertInvariant(holds: boolean, breach: string): asserts holds {
   if (holds) return
   throw new CodedError('E_INVARIANT', `this node refuses to go on, because ${breach}`, {
-    hint: 'this is a bug in kairos, or faulty hardware: start the node again, and report it with `kairos doctor --bundle FILE`',
+    hint: `this is a bug in kairos, or faulty hardware: start the node again, and report it with ${kairos('doctor --bundle FILE')}`,
   })
 }

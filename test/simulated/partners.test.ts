@@ -101,6 +101,8 @@ describe('partners', function () {
     expect(await did('alpha', 'share rm name survey --from gamma')).to.include('with gamma has ended')
     expect(await did('alpha', 'share ls')).not.to.include('gamma')
     expect(await output('alpha', 'share rm name survey --from gamma')).to.include('no cell gamma in the audience')
+    const again = await output('alpha', 'share rm survey --from gamma')
+    expect(again).to.include('no cell gamma in the audience').and.not.include('did you mean')
     const cid = await move('survey', 'second')
     await says('beta', `cat ${cid}/data`, /^second/)
     expect((await run('gamma', `cat ${cid}/data`)).stdout).to.equal('')

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import type { RunningNode } from '../../node.ts'
 import { forgetAllocatorSettings } from '../../base/host/allocator.ts'
 import { saveCode } from '../../base/host/code-cache.ts'
@@ -90,7 +91,7 @@ async function announce(io: Io, { operations, api }: RunningNode): Promise<void>
   const node = operations.id()
   if (io.flags.json) await io.row({ ready: true, api, ...node }, () => '')
   io.note(`ready: ${node.name}, ${node.role} of cell ${node.cell}, ${node.peerId}, API ${api}`)
-  advise(io, `page: ${api}/, which \`kairos ui\` opens signed in`)
+  advise(io, `page: ${api}/, which ${kairos('ui')} opens signed in`)
 }
 
 /** Resolves at the first signal, or when the process that started this one has gone; the second signal exits. */

@@ -1,4 +1,5 @@
 import { CommanderError, type Command } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { printable } from '../../base/cli/text.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
@@ -82,7 +83,7 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok
     const query = queryInstead(io, codeOf(error))
     if (query !== undefined) {
-      io.note(printable(`${messageOf(error)}, so this is its answer to \`kairos query ${query[1]}\`.`))
+      io.note(printable(`${messageOf(error)}, so this is its answer to ${kairos(`query ${query[1]}`)}.`))
       return await runCommand(query, streams, signal)
     }
     const verb = verbIn(program, words)
@@ -140,7 +141,7 @@ function calledElsewhere(words: readonly string[], { code }: CommanderError): Co
     const name = words.slice(0, count).join(' ')
     const ours = Object.hasOwn(otherNames, name) ? otherNames[name] : undefined
     if (ours !== undefined)
-      return new CodedError('E_USAGE', `'${name}' has another name here`, { hint: `Run \`kairos ${ours}\`.` })
+      return new CodedError('E_USAGE', `'${name}' has another name here`, { hint: `Run ${kairos(ours)}.` })
   }
   return undefined
 }
@@ -153,7 +154,7 @@ function limitTime(io: Io, controller: AbortController): void {
 }
 
 function tooLate(seconds: number): CodedError {
-  const hint = 'allow more time with --timeout; `kairos status` shows whether the node is healthy'
+  const hint = `allow more time with --timeout; ${kairos('status')} shows whether the node is healthy`
   return new CodedError('E_TIMEOUT', `not done within ${seconds} s`, { hint })
 }
 

@@ -1,5 +1,5 @@
 // Makes one consistent report from the findings of all features.
-import type { Action } from '../../../protocols/shared/advice.ts'
+import { kairos, type Action } from '../../../protocols/shared/advice.ts'
 import type { Diagnosis } from '../../base/host/feature.ts'
 import { lasting, withRemedy, type Finding } from '../../base/host/findings.ts'
 
@@ -36,7 +36,7 @@ function postponeAgreed(one: Finding): Finding {
   const starts = one.actions.filter(({ verb, names = [] }) => verb === 'run' && names.length > 0)
   const text =
     starts.length > 0
-      ? `start ${starts.flatMap(({ names }) => names).join(', ')}, and then run \`kairos doctor\` again`
+      ? `start ${starts.flatMap(({ names }) => names).join(', ')}, and then run ${kairos('doctor')} again`
       : `once the cell has a leader again, ${one.remedy!.replace(/^[A-Z](?=[a-z])/, (first) => first.toLowerCase())}`
   const actions = starts.length > 0 ? starts : one.actions.filter((action) => !changesCell(action))
   return lasting(withRemedy(one, { text, actions }), 'the cell has no leader')

@@ -1,4 +1,5 @@
 import type { Command, Help } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { byTopic, fullHelp, heading, paragraphs } from '../../base/cli/help.ts'
 
 /** The overview explains the verbs of the four uses and of looking after a node. It only names the others. */
@@ -8,7 +9,7 @@ const MAIN_VERBS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'status, ui': 'show how the nodes are doing, here or in a browser',
   },
   'Join a mesh': {
-    'invite, leave': 'print a ticket for `kairos up TICKET`, or leave the mesh',
+    'invite, leave': `print a ticket for ${kairos('up TICKET')}, or leave the mesh`,
     'member, peer': 'list and manage the members, or the connections to them',
   },
   'Pin content': {
@@ -51,8 +52,8 @@ function overview(program: Command, help: Help): string {
     Object.entries(MAIN_VERBS).flatMap(([use, rows]) => [`${use}:`, ...Object.entries(rows).filter(exists).map(row)]),
     ['More commands:', ...others],
     [
-      'kairos help COMMAND   explains one command, with examples',
-      'kairos help --all     describes all commands, options and exit codes',
+      `${kairos('help', '')} COMMAND   explains one command, with examples`,
+      `${kairos('help', '')} --all     describes all commands, options and exit codes`,
     ],
   ])
 }

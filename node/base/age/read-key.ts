@@ -1,4 +1,5 @@
 import { createReadStream } from 'node:fs'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, plainReasonOf } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../cli/io.ts'
 import { formatIdentity } from './age-keys.ts'
@@ -20,7 +21,7 @@ export async function readKey(io: Io, file: string): Promise<string> {
     }
   } catch (error) {
     throw new CodedError('E_FOLDER_KEY', `the key file ${file} cannot be read (${plainReasonOf(error)})`, {
-      hint: 'name the file that holds the key from "kairos folder add"',
+      hint: `name the file that holds the key from ${kairos('folder add', '"')}`,
     })
   }
   return findKeys(text, file === '-' ? 'the input' : `the key file ${file}`)

@@ -1,6 +1,6 @@
 import { on } from 'node:events'
 import type { IncomingMessage } from 'node:http'
-import { hintOf } from '../../../protocols/shared/advice.ts'
+import { hintOf, kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
 import type { ErrorBody } from '../host/errors.ts'
@@ -117,7 +117,7 @@ function isLastError(row: unknown): row is ErrorBody {
 function cutShort(cause: unknown): CodedError {
   const why = cause === undefined ? 'connection closed' : messageOf(cause)
   return new CodedError('E_NODE_UNREACHABLE', `the node’s answer was interrupted (${why})`, {
-    hint: 'see its log for details: `kairos log tail`',
+    hint: `see its log for details: ${kairos('log tail')}`,
     cause,
   })
 }

@@ -10,6 +10,7 @@ import { request as httpsRequest } from 'node:https'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { refuseDeepNesting } from '../../../protocols/shared/nesting.ts'
 import { resolvePaths } from '../config/paths.ts'
@@ -271,7 +272,7 @@ function unreachable(sent: ClientRequest, cause: Error): CodedError {
     'E_NODE_UNREACHABLE',
     `the node does not answer at ${sent.protocol}//${String(sent.getHeader('host'))} (${codeOf(cause)})`,
     {
-      hint: 'check the node with `kairos doctor`, or start it with `kairos up`',
+      hint: `check the node with ${kairos('doctor')}, or start it with ${kairos('up')}`,
       cause,
     },
   )

@@ -2,7 +2,7 @@ import type { Command, CommanderError } from 'commander'
 import { CodedError, messageOf, plainReasonOf } from '../../../protocols/shared/errors.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { errorBody, kindOf } from '../host/errors.ts'
-import { styled, colours, asTypedHere, type Io } from './io.ts'
+import { styled, colours, forThisNode, type Io } from './io.ts'
 import { printable } from './text.ts'
 import { helpFor } from './typed-words.ts'
 
@@ -65,7 +65,7 @@ function describe(io: Io, error: unknown): string {
   const why = error instanceof Error && error.cause instanceof Error ? causes(error.cause, message) : ''
   // Some errors say in their one sentence what to do: once is enough.
   const next =
-    hint === undefined || message.includes(hint) ? '' : `  ${printable(asTypedHere(io, { text: hint, actions }))}\n`
+    hint === undefined || message.includes(hint) ? '' : `  ${printable(forThisNode(io, { text: hint, actions }))}\n`
   // A configuration and the file of a glyph have their faults on a line each. Elsewhere a line break may come from a peer.
   const lines = /^E_(CONFIG|GLYPH_FILE)/.test(code) ? message.split('\n') : [message]
   return `${styled(colours(io, io.stderr), 'red', 'error')} ${code}: ${lines.map(printable).join('\n  ')}${why}\n${next}`

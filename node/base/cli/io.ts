@@ -1,7 +1,7 @@
 import type { Readable, Writable } from 'node:stream'
 import { once } from 'node:events'
 import { styleText } from 'node:util'
-import { formatCommand, type Advice } from '../../../protocols/shared/advice.ts'
+import { formatCommand, toAdvice, type Advice } from '../../../protocols/shared/advice.ts'
 import { printable, shellWord } from './text.ts'
 import { Waits } from './waits.ts'
 
@@ -115,25 +115,19 @@ export function styled(isColoured: boolean, style: 'red' | 'green' | 'bold' | 'd
   return isColoured ? styleText(style, text, { validateStream: false }) : text
 }
 
-/** Advice that names these is for no node, or for somebody else's: who invites, founds, proves or is a copy. */
-const OF_OTHERS =
-  'help|id|invite|genesis|init --founder|epoch ls -l|(epoch|journal) export|(journal|name) prove|recover --copy'
-/** The program's name where any other verb follows. */
-const OWN_COMMAND = new RegExp(`(?<=^|[ \`(])kairos(?= [a-z])(?! (${OF_OTHERS})\\b)`, 'g')
+/** The program's name where a verb follows. `help` asks no node. */
+const PROGRAM = /(?<=^|[ `"(])kairos(?= [a-z])(?! help\b)/g
 
-/** Puts `--path` into the commands of a piece of advice: without it they would ask, or make, another node. */
-export function forThisNode(io: Pick<Io, 'flags' | 'env'>, advice: string): string {
-  return advice.replace(OWN_COMMAND, () => programOfThisNode(io))
-}
-
-/** Like `forThisNode`, but the commands for other machines stay as they are. */
-export function asTypedHere(io: Pick<Io, 'flags' | 'env'>, { text, actions }: Advice): string {
+/** Puts `--path` into the commands for this node: without it they would ask, or make, another node. */
+export function forThisNode(io: Pick<Io, 'flags' | 'env'>, advice: string | Advice): string {
+  const { text, actions } = toAdvice(advice)
   const unseen = actions.flatMap((one) => (one.from ? [one.from, one] : one))
-  return text.replace(/`[^`]*`|[^`]+/g, (part) => {
-    // One command can be meant for several places, and the actions are in the order of the text.
-    const [first, second] = unseen.filter((one) => formatCommand(one) === part)
+  return text.replace(PROGRAM, (name, at: number) => {
+    const quote = (['`', '"'] as const).find((mark) => mark === text[at - 1]) ?? ''
+    // One command can be meant for several places, and its actions are in the order of the text.
+    const [first, second] = unseen.filter((one) => text.startsWith(formatCommand(one, quote), at - quote.length))
     if (second !== undefined) unseen.splice(unseen.indexOf(first!), 1)
-    return first === undefined || first.on === 'here' ? forThisNode(io, part) : part
+    return first === undefined || first.on === 'here' ? programOfThisNode(io) : name
   })
 }
 
@@ -148,7 +142,7 @@ export function noteCut({ stderr }: Pick<Io, 'stderr'>, text: string | undefined
   if (text !== undefined) stderr.write(`${printable(text)}\n`)
 }
 
-/** A note that names a command for the same node. */
-export function advise(io: Io, advice: string): void {
+/** A note that names a command. */
+export function advise(io: Io, advice: string | Advice): void {
   io.note(forThisNode(io, advice))
 }

@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { resolvePaths, type Paths } from '../config/paths.ts'
 import { readStartFailure } from '../host/start-failure.ts'
@@ -69,8 +70,8 @@ export async function findServiceFault(place: Place): Promise<ServiceFault | und
   if (!existsSync(manager.file)) return undefined
   const unit = await findMachineUnit(place)
   if (unit !== undefined)
-    return { message: `the machine’s unit ${unit.name} runs this node too`, remedy: 'run `kairos service rm`' }
-  const remedy = 'run `kairos service install`'
+    return { message: `the machine’s unit ${unit.name} runs this node too`, remedy: `run ${kairos('service rm')}` }
+  const remedy = `run ${kairos('service install')}`
   // A session without a manager, such as that of sudo, cannot ask it.
   const canAsk = (await manager.findObstacle?.()) === undefined
   if (canAsk && !(await manager.isRegistered())) return { message: `${manager.name} is not enabled`, remedy }
@@ -79,7 +80,7 @@ export async function findServiceFault(place: Place): Promise<ServiceFault | und
   if ((await manager.advice?.()) === HARMFUL_LINGERING) return { message: 'lingering is on', remedy: HARMFUL_LINGERING }
   const failure = (await lockHolder(paths.lock)) === undefined ? await readStartFailure(paths.root) : undefined
   return (
-    failure && { message: `its last start failed: ${failure.message}`, remedy: 'correct that, and run `kairos up`' }
+    failure && { message: `its last start failed: ${failure.message}`, remedy: `correct that, and run ${kairos('up')}` }
   )
 }
 

@@ -1,5 +1,6 @@
 import { realpath } from 'node:fs/promises'
 import { Document, isMap, isNode, isScalar, isSeq, LineCounter, parseDocument, visit } from 'yaml'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf, isCase } from '../../../protocols/shared/errors.ts'
 import { writeFileDurable } from '../storage/files.ts'
 import { isMissing, storageError } from '../storage/storage-error.ts'
@@ -197,7 +198,7 @@ function isEmptyScalar(node: unknown): boolean {
 
 function invalid(message: string): CodedError {
   return new CodedError('E_CONFIG_INVALID', message, {
-    hint: 'correct the line, then check the file with kairos config validate. If it is beyond repair, move the file away',
+    hint: `correct the line, then check the file with ${kairos('config validate', '')}. If it is beyond repair, move the file away`,
   })
 }
 
@@ -208,5 +209,5 @@ function howToSetTogether(key: string, error: unknown): string {
   const names = [key, ...missing].filter((one) => one.startsWith(section)).map((one) => one.slice(section.length))
   if (section === '' || names.length < 2 || names.some((name) => name.includes('['))) return ''
   const value = names.map((name) => `${name}: VALUE`).join(', ')
-  return `; set these keys together: kairos config set ${section.slice(0, -1)} "{${value}}"`
+  return `; set these keys together: ${kairos(`config set ${section.slice(0, -1)}`, '')} "{${value}}"`
 }

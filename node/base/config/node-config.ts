@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs'
 import { stringify } from 'yaml'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { allFeatures } from '../host/catalog.ts'
 import { ConfigDocument } from './document.ts'
 import { loadConfigWith, type LoadedConfig, type LoadOptions } from './load.ts'
@@ -7,7 +8,7 @@ import type { Paths } from './paths.ts'
 import { createSchema, type Schema } from './schema.ts'
 import { filesOf, layered, WRAPPER } from './source-file.ts'
 
-const HEADER = '# Configuration of a kairos node; `kairos config show` prints every key with its value.\n'
+const HEADER = `# Configuration of a kairos node; ${kairos('config show')} prints every key with its value.\n`
 
 let schema: Promise<Schema> | undefined
 

@@ -1,4 +1,5 @@
 import type { z } from 'zod'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { formatKey, keyAt, nearestKey, type Keys } from './keys.ts'
 import type { Config, Schema } from './schema.ts'
@@ -28,7 +29,7 @@ export function parseConfig({ type, keys }: Schema, raw: unknown, place: Place):
   const missing = issues.filter(({ path }) => valueAt(raw, path) === undefined).map(({ path }) => formatKey(path))
   if (unknown.length === 0)
     throw new CodedError('E_CONFIG_INVALID', message, {
-      hint: 'correct the file, and check it with `kairos config validate`',
+      hint: `correct the file, and check it with ${kairos('config validate')}`,
       details: missing.length > 0 ? { kind: 'missing-keys', values: missing } : undefined,
     })
   const nearest = unknown.map((path) => nearestKey(keys, formatKey(path))).join(', ')

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Config } from './schema.ts'
 
@@ -8,7 +9,7 @@ export const LOW_POWER_TICK_MS = 60_000
 export function checkPower({ power, node }: Pick<Config, 'power' | 'node'>): void {
   if (power !== 'low' || node.role === 'light') return
   throw new CodedError('E_CONFIG_INVALID', `power: low is only for light nodes, and this is a ${node.role} node`, {
-    hint: 'run `kairos config set power normal`',
+    hint: `run ${kairos('config set power normal')}`,
   })
 }
 

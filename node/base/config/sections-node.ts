@@ -3,6 +3,7 @@ import { CID } from 'multiformats/cid'
 import { isIP } from 'node:net'
 import { z } from 'zod'
 import { cellSchema } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 
 /** The sections that Kairos adds. Every key carries its text for the configuration reference. */
 
@@ -166,7 +167,7 @@ export const mesh = z
       .refine(isCheckpoint, { error: 'HEIGHT:CID of an epoch, such as 1200:bafyrei…' })
       .exactOptional()
       .describe(
-        'A trusted epoch, as `kairos chain status` prints it. A node catches up from it, and refuses a history without it.',
+        `A trusted epoch, as ${kairos('chain status')} prints it. A node catches up from it, and refuses a history without it.`,
       ),
     propose_timeout_s: z
       .number()

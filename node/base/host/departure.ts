@@ -1,5 +1,6 @@
 // What a feature declares about a node that leaves, is removed or is replaced. `mesh/departures` asks every feature.
 import type { Role } from '../../../protocols/admission/types.ts'
+import type { Advice } from '../../../protocols/shared/advice.ts'
 import type { Need } from './member-limit.ts'
 import type { NodeContext } from './node-context.ts'
 
@@ -8,7 +9,7 @@ export interface Loss {
   /** A clause that names the node. */
   message: string
   /** How a person saves the data. */
-  remedy: string
+  remedy: string | Advice
   /** The code with which `leave` refuses, if it has one of its own. */
   code?: string
 }

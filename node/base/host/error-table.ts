@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import {
   denied,
   EXIT,
@@ -62,7 +63,7 @@ export const CORE_ERRORS: ErrorTable = {
   E_LOCKED: refused('Another node is running on this path; the message gives its pid.'),
   E_SERVICE: failed('The service manager has refused the service, or its node did not start or stop.'),
   E_KEY_EXISTS: refused('A key already exists; it is never overwritten.'),
-  E_KEY_MISSING: refused('There is no node key; `kairos init` makes one.', 404),
+  E_KEY_MISSING: refused(`There is no node key; ${kairos('init')} makes one.`, 404),
   E_KEY_SEALED: refused(
     'The sealed node key cannot be opened, because the passphrase is wrong, or the TPM or a measurement has changed.',
   ),

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import {
+  kairos,
   phrase,
   PLACES,
   PREMISES,
@@ -15,7 +16,7 @@ export const LEAST_FREE_BYTES = 1_073_741_824
 
 export const SINCE_THE_START = 'This finding counts what has happened since the node started.'
 export const AT_THE_SENSOR = 'The cause is at a sensor.'
-export const REPORT_BUG = suggest`this is a bug: report it with kairos doctor --bundle FILE; ${phrase('restarting the node', RESTART)} clears this finding`
+export const REPORT_BUG = suggest`this is a bug: report it with ${kairos('doctor --bundle FILE', '')}; ${phrase('restarting the node', RESTART)} clears this finding`
 
 export const commandShape = z.object({
   verb: z.string(),
@@ -30,6 +31,10 @@ const action = commandShape
     if: z.enum(PREMISES).exactOptional().describe('What a person must know to be true first'),
     from: commandShape.exactOptional(),
     needs: z.enum(['stop', 'restart', 'empty-directory']).exactOptional(),
+    isMention: z
+      .literal(true)
+      .exactOptional()
+      .describe('The advice only names this command, so a program must not run it'),
   })
   .meta({ id: 'Action' }) satisfies z.ZodType<Action>
 export const actions = z.array(action).exactOptional().describe('The commands that the advice names, as alternatives')
@@ -44,7 +49,7 @@ export const finding = z
     isDiagnosed: z
       .literal(true)
       .exactOptional()
-      .describe('The remedy comes from the plan of `kairos recover`, if it has one'),
+      .describe(`The remedy comes from the plan of ${kairos('recover')}, if it has one`),
     stays: z.string().exactOptional().describe('Why no command ends this warning'),
     isRisk: z.literal(true).exactOptional().describe('It says what would be lost if this machine died now'),
     isAdvice: z.literal(true).exactOptional().describe('It is no problem, but says what would make the node safer'),

@@ -1,3 +1,4 @@
+import { elsewhere, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { LIMITED_TO, NOT_FOR_LIMITED } from '../../../protocols/shared/released-texts.ts'
 import type { Caller } from '../http/caller.ts'
@@ -130,7 +131,7 @@ function lacking(limit: readonly string[], action: string | undefined, resource?
   const name = (typeof resource === 'object' ? resource.prefix : (resource ?? '')).slice(0, 100)
   const right = name !== '' && holds(limit, [action]) ? `${action}:${name}` : action
   return new CodedError('E_FORBIDDEN', `this node lacks the right ${right}; ${LIMITED_TO} ${limitText(limit)}`, {
-    hint: `use another node, or join with a ticket from \`kairos invite --role light --allow ${hasDefaultRights(limit) ? `default ${action}` : `${action} …`}\``,
+    hint: suggest`use another node, or join with a ticket from ${elsewhere('invite', ['--role', 'light', '--allow', ...(hasDefaultRights(limit) ? ['default', action] : [action, '…'])])}`,
     details,
   })
 }

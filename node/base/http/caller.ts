@@ -2,6 +2,7 @@ import { timingSafeEqual } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Member } from '../../../protocols/admission/types.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Right } from './right-list.ts'
 import type { Resource } from './rights.ts'
@@ -82,7 +83,7 @@ export function checkRight({ right }: Caller, policy: Policy): void {
   if (policy === 'none' || right === 'admin' || right === policy) return
   if (right !== 'read') throw unauthorized('the request has no token')
   throw new CodedError('E_READ_ONLY', 'this session is read-only', {
-    hint: 'run `kairos ui` to open a page with write access',
+    hint: `run ${kairos('ui')} to open a page with write access`,
   })
 }
 
@@ -102,7 +103,7 @@ export function authenticateOwner(authorization: string | undefined, token: stri
 
 function unauthorized(message: string): CodedError {
   return new CodedError('E_UNAUTHORIZED', message, {
-    hint: 'use a token from `kairos token create`, or the content of api.token in the node’s directory; over HTTP, send "Authorization: Bearer TOKEN"',
+    hint: `use a token from ${kairos('token create')}, or the content of api.token in the node’s directory; over HTTP, send "Authorization: Bearer TOKEN"`,
   })
 }
 

@@ -1,3 +1,4 @@
+import { hintOf } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
 /** @returns undefined for a node that is not known */
@@ -12,11 +13,11 @@ const PEER_ID = /`[^`]*`|(?<![\w/]|\bkey )12D3KooW[1-9A-HJ-NP-Za-km-z]{44}(?![\w
  */
 export function withNames(error: unknown, nameOf: NameOf | undefined): unknown {
   if (nameOf === undefined || !(error instanceof CodedError)) return error
-  const { code, message, hint, details, cause } = error
+  const { code, message, details, cause } = error
   const words = new Set(message.split(/[\s,;:()]+/))
   const named = message.replace(PEER_ID, (found) => {
     const name = found.startsWith('`') ? undefined : nameOf(found)
     return name === undefined || name === '' || words.has(name) ? found : name
   })
-  return named === message ? error : new CodedError(code, named, { hint, details, cause })
+  return named === message ? error : new CodedError(code, named, { hint: hintOf(error), details, cause })
 }

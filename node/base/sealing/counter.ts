@@ -3,6 +3,7 @@
 // file ahead of the TPM, but never behind it.
 import { createHmac, randomInt } from 'node:crypto'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isRefusal, REASONS, withTpm, type Tpm } from '../tpm/tpm.ts'
 import { keyFor } from './cipher.ts'
@@ -70,7 +71,7 @@ export function advanceCounter(file: string, seal: TpmSeal, key: Ed25519PrivateK
 
 export function putBack(): CodedError {
   return new CodedError('E_KEY_ROLLBACK', 'the TPM’s counter shows that this directory is from an earlier run', {
-    hint: 'an older copy lacks later votes and revocations, so put the newest copy of the directory back. If that copy is lost, let a new node join in place of this one, or run `kairos restore FILE` if the cell is lost too. `kairos key unseal --force` accepts this directory as it is',
+    hint: `an older copy lacks later votes and revocations, so put the newest copy of the directory back. If that copy is lost, let a new node join in place of this one, or run ${kairos('restore FILE')} if the cell is lost too. ${kairos('key unseal --force')} accepts this directory as it is`,
   })
 }
 

@@ -1,13 +1,12 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { z } from 'zod'
-import { RESTORE_KEY, suggest } from '../../../protocols/shared/advice.ts'
+import { kairos, RESTORE_KEY, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { writeFileDurable } from '../storage/files.ts'
 import { SEALED_HEADER } from '../storage/key-file.ts'
 import { pcrList, tpmName } from '../tpm/names.ts'
 
-export const WAY_BACK =
-  '`kairos key unseal --backup FILE` takes the key from its backup, and `kairos key seal` can seal it anew from there'
+export const WAY_BACK = `${kairos('key unseal --backup FILE')} takes the key from its backup, and ${kairos('key seal')} can seal it anew from there`
 
 const bytes = z.base64().max(2048)
 const common = { version: z.literal(1), peerId: z.string().refine((id) => peerIdFromString(id).type === 'Ed25519') }
@@ -38,7 +37,7 @@ export function parseSeal(text: string, file: string): Seal {
     return seal.parse(JSON.parse(text.slice(SEALED_HEADER.length)))
   } catch (cause) {
     throw new CodedError('E_KEY_INVALID', `the sealed key in ${file} is damaged, or a later release has written it`, {
-      hint: suggest`copy the file that \`kairos key export\` wrote to its place, or run ${RESTORE_KEY}`,
+      hint: suggest`copy the file that ${kairos('key export')} wrote to its place, or run ${RESTORE_KEY}`,
       cause,
     })
   }

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { readFile, rm } from 'node:fs/promises'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Paths } from '../config/paths.ts'
 import { readSecretFile, writeFileDurable } from './files.ts'
@@ -43,10 +44,10 @@ export async function readApiFiles(paths: ApiPaths, token?: string): Promise<Api
     // A join that has failed leaves a key, but no node.
     if (!existsSync(paths.genesis))
       throw new CodedError('E_NODE_NOT_RUNNING', `there is no node in ${paths.root} yet`, {
-        hint: 'create a mesh with `kairos up`, or join one with `kairos up TICKET`; name a node that is elsewhere with --path or --api',
+        hint: `create a mesh with ${kairos('up')}, or join one with ${kairos('up TICKET')}; name a node that is elsewhere with --path or --api`,
       })
     throw new CodedError('E_NODE_NOT_RUNNING', `the node in ${paths.root} is not running`, {
-      hint: 'start it with `kairos up`, or in this terminal with `kairos run`',
+      hint: `start it with ${kairos('up')}, or in this terminal with ${kairos('run')}`,
     })
   }
 }

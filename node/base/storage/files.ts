@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { accessSync, statSync } from 'node:fs'
 import { constants, link, mkdir, open, opendir, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isMissing, storageError } from './storage-error.ts'
 import { rename, syncDirectory } from '../system/files.ts'
@@ -117,7 +118,7 @@ async function checkMode(path: string, mode: number, wanted: number): Promise<vo
       'E_MODE_TOO_WIDE',
       `the file system of ${nameFileSystem(path)} does not support file permissions, so other users could read the secrets in ${path}`,
       {
-        hint: 'choose a place on another file system, such as ext4. `kairos config set content.path DIR` can still put the content on this one',
+        hint: `choose a place on another file system, such as ext4. ${kairos('config set content.path DIR')} can still put the content on this one`,
       },
     )
   const octal = (bits: number) => (bits & 0o777).toString(8).padStart(4, '0')

@@ -3,7 +3,7 @@ import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { inspect } from 'node:util'
-import { RESTORE_KEY, suggest } from '../../../protocols/shared/advice.ts'
+import { kairos, RESTORE_KEY, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readSecretFile, writeFileDurable } from './files.ts'
 import { isMissing } from './storage-error.ts'
@@ -14,8 +14,8 @@ import { isMissing } from './storage-error.ts'
  */
 const HEADER = '# Kairos node key. Whoever reads it is this node: keep it secret, mode 0600.\n'
 /** A sealed key has this line instead, and then a line of JSON (docs/extras/sealing.md). */
-export const SEALED_HEADER = '# Kairos node key, sealed. `kairos key unseal` stores it unencrypted again.\n'
-const KEY_REMEDY = suggest`copy the file that \`kairos key export\` wrote to its place, or run ${RESTORE_KEY} with a backup`
+export const SEALED_HEADER = `# Kairos node key, sealed. ${kairos('key unseal')} stores it unencrypted again.\n`
+const KEY_REMEDY = suggest`copy the file that ${kairos('key export')} wrote to its place, or run ${RESTORE_KEY} with a backup`
 
 /**
  * Makes a new key and keeps it.
@@ -45,8 +45,7 @@ export async function loadNodeKey(file: string, unseal?: () => Promise<Ed25519Pr
 }
 
 /** Nothing tells a new directory from the place of a drive that is not mounted. */
-export const NO_NODE_REMEDY =
-  'create a mesh with `kairos up`, or join one with `kairos up TICKET`; `kairos init` and `kairos join` do so without a service. If the node lies on a drive that is not mounted, mount it instead'
+export const NO_NODE_REMEDY = `create a mesh with ${kairos('up')}, or join one with ${kairos('up TICKET')}; ${kairos('init')} and ${kairos('join')} do so without a service. If the node lies on a drive that is not mounted, mount it instead`
 
 // oxlint-disable-next-line kairos/no-english-match -- this is a file format
 export const isSealed = (text: string): boolean => text.startsWith(SEALED_HEADER)

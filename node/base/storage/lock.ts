@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { readFile, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { writeFileDurable } from './files.ts'
 import { isMissing, storageError } from './storage-error.ts'
@@ -95,7 +96,7 @@ async function release(file: string, own: string): Promise<void> {
 function locked(file: string, held: string): CodedError {
   const pid = Number.parseInt(held, 10)
   return new CodedError('E_LOCKED', `a node is running on this path (pid ${pid}, ${file})`, {
-    hint: 'stop it with kairos stop, or choose another directory with --path',
+    hint: `stop it with ${kairos('stop', '')}, or choose another directory with --path`,
   })
 }
 

@@ -1,4 +1,5 @@
 import { CID } from 'multiformats/cid'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { mayAccess } from '../../base/http/rights.ts'
@@ -65,6 +66,6 @@ export async function* onBases<Row>(
 /** The error is the same for every cause, so that it tells nobody what the node has. */
 export function unusable(base: string): CodedError {
   return new CodedError('E_BASE_UNUSABLE', `this node cannot take unchanged files from ${base}`, {
-    hint: 'send the whole tree, as `kairos add --reread` does',
+    hint: `send the whole tree, as ${kairos('add --reread')} does`,
   })
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 
 /** Wraps a source so that its failures have our error codes. */
@@ -15,7 +16,7 @@ export function inOurCodes(signal: AbortSignal, error: unknown): unknown {
   const isTimeout = signal.reason instanceof Error && signal.reason.name === 'TimeoutError'
   if (!isTimeout) return new CodedError('E_ABORTED', 'cancelled', { cause: error })
   return new CodedError('E_TIMEOUT', 'the content did not arrive before the timeout', {
-    hint: 'allow more time with --timeout, or check with `kairos peers` which peers are connected',
+    hint: `allow more time with --timeout, or check with ${kairos('peers')} which peers are connected`,
     cause: error,
   })
 }

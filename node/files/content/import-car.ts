@@ -1,4 +1,5 @@
 import type { CID } from 'multiformats/cid'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { freeBuffer } from '../../base/host/block-buffers.ts'
@@ -64,7 +65,7 @@ export async function* importCar(
         // oxlint-disable-next-line kairos/no-english-match -- the text is from @ipld/car
         hint: /end of data/i.test(messageOf(error))
           ? 'the archive ends too early: copy or export it again'
-          : 'give an archive from `kairos get --car` or `ipfs dag export`, and decompress it first if it is compressed',
+          : `give an archive from ${kairos('get --car')} or \`ipfs dag export\`, and decompress it first if it is compressed`,
         cause: error,
       })
     }

@@ -1,3 +1,5 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
+
 const MAX_REPORTS = 5
 const WINDOW_MS = 60_000
 
@@ -8,6 +10,6 @@ export function limitDamageReports(log: (text: string) => void, now = () => perf
     if (now() >= endMs) [count, endMs] = [0, now() + WINDOW_MS]
     if (++count < MAX_REPORTS) log(text)
     else if (count === MAX_REPORTS)
-      log(`${text}; further blocks of this minute are only counted, see \`kairos doctor\``)
+      log(`${text}; further blocks of this minute are only counted, see ${kairos('doctor')}`)
   }
 }

@@ -1,4 +1,5 @@
 import type { CID } from 'multiformats/cid'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { traverse, type GetBlock, type Visited, type Visitor } from './dag.ts'
 import { decodeNode } from './unixfs-node.ts'
@@ -59,13 +60,13 @@ function isDirectory(cid: CID, span: Span): CodedError {
   if (span.size !== undefined)
     return new CodedError('E_CONTENT_MALFORMED', `a file links to the directory ${cid} as one of its parts`)
   return new CodedError('E_IS_DIRECTORY', `${cid} is a directory`, {
-    hint: 'list it with `kairos ls`, fetch it with `kairos get`, or name a file in it: CID/path',
+    hint: `list it with ${kairos('ls')}, fetch it with ${kairos('get')}, or name a file in it: CID/path`,
   })
 }
 
 function isLink(cid: CID, target: string): CodedError {
   return new CodedError('E_PATH_KIND', `${cid} is a symbolic link to ${target}`, {
-    hint: 'give the link’s target; `kairos get` saves the link itself',
+    hint: `give the link’s target; ${kairos('get')} saves the link itself`,
   })
 }
 

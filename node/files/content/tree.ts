@@ -1,6 +1,7 @@
 import type { CID } from 'multiformats/cid'
 import type { LsRow } from './schemas.ts'
 import type { WalkEntry } from './types.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { traverse, type GetBlock, type Visit, type Visited, type Visitor } from './dag.ts'
 import { checkName, type ContentPath } from '../../../protocols/shared/content-path.ts'
@@ -141,6 +142,6 @@ async function findInShard(cid: CID, name: string, { get, signal }: TreeOptions)
 
 function notFound(parent: string, name: string): CodedError {
   return new CodedError('E_PATH_NOT_FOUND', `there is no "${name}" in ${parent}`, {
-    hint: `list the directory with \`kairos ls ${parent}\``,
+    hint: `list the directory with ${kairos(`ls ${parent}`)}`,
   })
 }

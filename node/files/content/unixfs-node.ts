@@ -3,6 +3,7 @@ import { UnixFS } from 'ipfs-unixfs'
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import { reader } from 'protons-runtime'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { decodeName } from './file-names.ts'
 import { formatSeconds } from './file-times.ts'
@@ -54,7 +55,7 @@ export function decodeNode(cid: CID, bytes: Uint8Array): UnixFsNode {
       'E_NOT_UNIXFS',
       `${cid} is not a file or directory, but a record such as a glyph or a memory`,
       {
-        hint: 'read it with `kairos glyph show CID` or `kairos memory CID`, or fetch it with `kairos get CID --car`',
+        hint: `read it with ${kairos('glyph show CID')} or ${kairos('memory CID')}, or fetch it with ${kairos('get CID --car')}`,
       },
     )
   if (cid.code !== dagPb.code) throw notUnixFs(cid, `it has another format (the codec 0x${cid.code.toString(16)})`)

@@ -2,6 +2,7 @@ import * as dagPb from '@ipld/dag-pb'
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import type { StatDocument } from './schemas.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../protocols/shared/key-of.ts'
 import { traverse, type Visitor } from './dag.ts'
@@ -94,13 +95,13 @@ export async function checkWhole(root: CID, held: HeldBlocks, signal: AbortSigna
   } catch (error) {
     throw withHint(
       error,
-      'its blocks are stored, but some may be missing; `kairos pin add CID --mode direct` pins a single block',
+      `its blocks are stored, but some may be missing; ${kairos('pin add CID --mode direct')} pins a single block`,
     )
   }
   if (first === undefined) return
   const lacks = first.equals(root) ? `its root ${root}` : `${missing} or more blocks of ${root}, such as ${first}`
   throw new CodedError('E_CAR_INCOMPLETE', `the archive is incomplete: it lacks ${lacks}`, {
-    hint: `its blocks are stored, and nothing is pinned: add the rest, or fetch it from peers with \`kairos pin add ${root} --wait\``,
+    hint: `its blocks are stored, and nothing is pinned: add the rest, or fetch it from peers with ${kairos(`pin add ${root} --wait`)}`,
   })
 }
 

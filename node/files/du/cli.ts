@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { widthOf } from '../../base/cli/io.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
@@ -49,7 +50,7 @@ function totalText({ bytes, ownBytes, sharedBytes, unpinnedBytes }: UsageTotal):
     return list([shared, ['total', `${humanSize(bytes)}, of which dropping all frees ${humanSize(ownBytes)}`]])
   return list([
     shared,
-    ['not pinned', `${humanSize(unpinnedBytes)}, which \`kairos repo gc\` frees`],
+    ['not pinned', `${humanSize(unpinnedBytes)}, which ${kairos('repo gc')} frees`],
     ['total', humanSize(bytes)],
   ])
 }

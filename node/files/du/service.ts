@@ -1,4 +1,5 @@
 import { CID } from 'multiformats/cid'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -130,7 +131,7 @@ async function groupOfPin(node: NodeContext, path: string, asker: Asker): Promis
     'E_PIN_UNKNOWN',
     `${node.membership.self.name} holds no copy of ${path}, so it takes no room here`,
     {
-      hint: `\`kairos pin status\` names the holders, ${node.membership.self.role === 'full' ? 'and `--peer NODE` asks one of them' : 'on which you can run this command'}`,
+      hint: `${kairos('pin status')} names the holders, ${node.membership.self.role === 'full' ? 'and `--peer NODE` asks one of them' : 'on which you can run this command'}`,
     },
   )
 }

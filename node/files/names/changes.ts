@@ -1,6 +1,6 @@
 // The routes that change names. Each change of a set name is an event, and so in the journal of this node.
 import { pinOf } from '../../../consensus/cell-state/index.ts'
-import { command, suggest } from '../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../protocols/shared/advice.ts'
 import { parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { demand, mayAccess } from '../../base/http/rights.ts'
@@ -231,7 +231,7 @@ async function dropOne(
       'E_INVALID_INPUT',
       `${name} has its own rule for old versions, so one of them cannot be dropped`,
       {
-        hint: 'an imported name keeps no versions, and `kairos model add --keep` says how many a model keeps',
+        hint: `an imported name keeps no versions, and ${kairos('model add --keep')} says how many a model keeps`,
       },
     )
   await versions.drop(name, () => (isThere() ? (vet(), [{ number: number! }]) : []))
@@ -246,7 +246,7 @@ async function rename(parts: NameParts, params: { name: string; to: string }, as
     throw new CodedError('E_INVALID_INPUT', 'the new name has only spaces, so nothing could read it')
   if (isSetName(cell.tree, name))
     throw new CodedError('E_INVALID_INPUT', `${name} is a set name, on which others rely, so it cannot be renamed`, {
-      hint: `\`kairos name set NEW @${name}\` gives its newest version a second name`,
+      hint: `${kairos(`name set NEW @${name}`)} gives its newest version a second name`,
     })
   await Promise.all([name, to].map((one) => migration.convert(one, asker)))
   demandToWrite(caller, cell.tree, name)

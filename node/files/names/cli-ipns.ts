@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readBounded } from '../../mesh/chain/index.ts'
 import { createClient } from '../../base/cli/client.ts'
@@ -94,9 +95,9 @@ interface Kind {
 const RECORD_FILE = {
   what: 'IPNS record',
   maxBytes: MAX_RECORD_BYTES,
-  from: '`kairos name record` or `ipfs routing get`',
+  from: `${kairos('name record')} or \`ipfs routing get\``,
 }
-const KEY_FILE = { what: 'ed25519 key', maxBytes: 128, from: '`kairos name key` or `ipfs key export`' }
+const KEY_FILE = { what: 'ed25519 key', maxBytes: 128, from: `${kairos('name key')} or \`ipfs key export\`` }
 
 async function base64Of(file: string, { what, maxBytes, from }: Kind, signal: AbortSignal): Promise<string> {
   const hint = `give a file that ${from} wrote`
@@ -114,7 +115,7 @@ function ownName(text: string): string {
     'E_USAGE',
     'only a name can be published, not a CID, because the IPNS address follows the name',
     {
-      hint: `run \`kairos name set site ${text}\`, then \`kairos name publish site\``,
+      hint: `run ${kairos(`name set site ${text}`)}, then ${kairos('name publish site')}`,
     },
   )
 }

@@ -1,6 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { recoveryRow, recoveryText } from '../../../consensus/light/recovery.ts'
+import { elsewhere, suggest } from '../../../protocols/shared/advice.ts'
 import { verifyBytes } from '../../../protocols/shared/signature.ts'
 import { nodeWordPairs, readBounded, trustFlags, type TrustFlags } from '../../mesh/chain/index.ts'
 import { createClient } from '../../base/cli/client.ts'
@@ -27,7 +28,7 @@ export function registerProofs(name: Command, io: Io): void {
     .command('verify <file>')
     .description('verify a proof from `name prove`, and print the name’s value; no node is needed')
   trustFlags(verify).action(async (file: string, flags: TrustFlags) => {
-    const bytes = await readBounded(file, 'give a file that `kairos name prove` wrote', io.signal)
+    const bytes = await readBounded(file, suggest`give a file that ${elsewhere('name prove')} wrote`, io.signal)
     const document = await verified(io, flags, bytes)
     await io.document(document, (width) =>
       list(

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { advise, noteCut, widthOf, type Io } from '../../base/cli/io.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
@@ -75,7 +76,7 @@ export const register: Register = (program, io) => {
   registerHistory(name, io)
   registerChanges(name, io)
   routeVerb(name, io, listFollowed, {
-    description: 'list the names that pins follow (`kairos pin add @NAME --follow`) and their pinned versions',
+    description: `list the names that pins follow (${kairos('pin add @NAME --follow')}) and their pinned versions`,
     examples: ['kairos name followed'],
     text: ({ name, held, next }) => printable(`${name}: ${held} is kept${next === null ? '' : ` until ${next} is`}`),
   })
@@ -104,7 +105,10 @@ function registerChanges(name: Command, io: Io): void {
     text: (document) => removedText(document),
     after({ stillPinned }) {
       if (stillPinned)
-        advise(io, `the owner still pins, shares or publishes ${someOf(stillPinned)}; \`kairos pin rm CID\` ends that`)
+        advise(
+          io,
+          `the owner still pins, shares or publishes ${someOf(stillPinned)}; ${kairos('pin rm CID')} ends that`,
+        )
     },
   })
   routeVerb(name, io, keepVersions, {
@@ -115,7 +119,7 @@ function registerChanges(name: Command, io: Io): void {
     after({ keep, dropped, isWaiting }) {
       if (!io.flags.json) io.note(ruleText(keep))
       if (isWaiting) io.note('Further versions go once the newest has its copies.')
-      if (dropped > 0) advise(io, 'a node frees their room when it needs it, or at once with `kairos repo gc`')
+      if (dropped > 0) advise(io, `a node frees their room when it needs it, or at once with ${kairos('repo gc')}`)
     },
   })
   routeVerb(name, io, renameName, {
@@ -197,7 +201,7 @@ function registerLs(name: Command, io: Io): void {
               io.note(`what ${page.silent.join(', ')} may share is missing, because no answer came`)
             if (page.partial && !io.flags.json)
               io.note(
-                `only the first names of ${page.partial.join(', ')} are listed; \`kairos name ls ${page.partial[0]}/START\` lists others`,
+                `only the first names of ${page.partial.join(', ')} are listed; ${kairos(`name ls ${page.partial[0]}/START`)} lists others`,
               )
             return page
           })

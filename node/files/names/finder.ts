@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import type { Asker } from '../../base/http/caller.ts'
@@ -184,7 +185,7 @@ function unsure({ text, mayBeOld }: Question, found: Resolved | undefined, cause
   const isAlone = codeOf(cause) === 'E_PEER_UNREACHABLE'
   throw new CodedError(isAlone ? 'E_PEER_UNREACHABLE' : 'E_NO_QUORUM', `${message}, because ${messageOf(cause)}`, {
     hint: isAlone
-      ? 'give the CID, or ask again when a full node is connected; `kairos status` shows who is away'
+      ? `give the CID, or ask again when a full node is connected; ${kairos('status')} shows who is away`
       : 'start the voters that are away; `cat`, `get`, `ls` and `stat` read the last known version with --stale',
   })
 }

@@ -1,4 +1,5 @@
 import { pinOf, type Tree } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { notInCell, type CellState } from '../../mesh/cell/index.ts'
 import { hasLeftMesh } from '../../mesh/membership/index.ts'
@@ -92,7 +93,7 @@ export function createFollowing(
         const follow = follows.get(cell().tree, name)
         if (follow === undefined)
           throw new CodedError('E_NAME_NOT_FOLLOWED', `no pin follows ${name}`, {
-            hint: '`kairos name followed` lists the names that pins follow',
+            hint: `${kairos('name followed')} lists the names that pins follow`,
           })
         const vet = vetOfUnfollow(node, caller, name)
         await editClaims({ cell: cell(), self: membership.self.peerId, vet }, (edit) => edit.unfollow(name))
@@ -151,7 +152,7 @@ async function follow(
   const isForeign = isForeignName(cell.tree, name)
   if (isForeign && marks.confirmPublic === true)
     throw new CodedError('E_INVALID_INPUT', `${asked} is somebody else's name, so its versions cannot be confirmed`, {
-      hint: `follow it with --outside --public, or confirm one version: kairos pin add ${cid} --confirm-public`,
+      hint: `follow it with --outside --public, or confirm one version: ${kairos(`pin add ${cid} --confirm-public`, '')}`,
     })
   const wasWhole = publishesAll(cell.tree, key)
   if ((marks.public ?? wasWhole) && marks.outside !== true && marks.confirmPublic !== true && !isForeign) {

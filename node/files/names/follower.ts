@@ -1,5 +1,5 @@
 import { pinOf } from '../../../consensus/cell-state/index.ts'
-import { command, suggest } from '../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
@@ -63,7 +63,7 @@ export class Follower {
       return warning(
         'followed',
         `the cell ${cell} has removed ${own} or no longer shares it, so the pin keeps its last version`,
-        `ask the operator of ${cell} to share it with your cell, or stop following it: \`kairos pin rm @${name}\``,
+        `ask the operator of ${cell} to share it with your cell, or stop following it: ${kairos(`pin rm @${name}`)}`,
       )
     })
   }

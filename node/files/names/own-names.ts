@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, suggestName } from '../../../protocols/shared/errors.ts'
 import type { CellState } from '../../mesh/cell/index.ts'
 import { someOf } from '../../base/cli/text.ts'
@@ -116,7 +117,7 @@ export function unknownName(name: string, cells: readonly string[], nearest?: st
   return new CodedError(
     'E_NAME_UNKNOWN',
     `nothing is called ${name} in this cell${cells.length === 0 ? '' : `, and the other cells are called ${someOf(cells)}`}`,
-    nearest === undefined ? { hint: '`kairos name ls` lists the names' } : suggestName(nearest),
+    nearest === undefined ? { hint: `${kairos('name ls')} lists the names` } : suggestName(nearest),
   )
 }
 

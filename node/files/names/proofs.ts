@@ -8,6 +8,7 @@ import { attestedIn, encodeNameProof, versionsIn } from '../../../consensus/ligh
 import { isAfter, type CellVersion } from '../../../consensus/chain/signed-state.ts'
 import { entryIn, MAX_PATH } from '../../../consensus/light/state-entry.ts'
 import { query } from '../../../protocols/query/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
@@ -159,7 +160,7 @@ export class NameProofs {
         return newest.versions === undefined ? refuseUnknown(cell, name) : encodeNameProof({ cell, name, ...newest })
       if (performance.now() > until)
         throw new CodedError('E_NAME_UNPROVEN', `${name} has changed, and no epoch attests the change yet`, {
-          hint: 'try again in a moment; `kairos status` tells whether the chain advances',
+          hint: `try again in a moment; ${kairos('status')} tells whether the chain advances`,
         })
       await delay(LOOK_MS, undefined, { signal })
     }
@@ -240,14 +241,14 @@ export function refuseUnknown(cell: string, name: string): never {
     'E_NAME_UNKNOWN',
     `nothing is called ${name} in the cell ${cell}, or it is not shared with this node`,
     {
-      hint: `${spelling}\`kairos name ls\` lists what you may read, and a new name is known within seconds; the operator of ${cell} shares a name with \`name set ${lower} @${name} --share CELL\``,
+      hint: `${spelling}${kairos('name ls')} lists what you may read, and a new name is known within seconds; the operator of ${cell} shares a name with \`name set ${lower} @${name} --share CELL\``,
     },
   )
 }
 
 function unproven(cell: string, why: string, what = 'names'): CodedError {
   return new CodedError('E_NAME_UNPROVEN', `no node can currently prove the ${what} of ${cell}: ${why}`, {
-    hint: `try again in a moment; \`kairos peers\` tells whether a node of ${cell} is connected${what === 'names' ? ', and --stale accepts the last known version' : ''}`,
+    hint: `try again in a moment; ${kairos('peers')} tells whether a node of ${cell} is connected${what === 'names' ? ', and --stale accepts the last known version' : ''}`,
   })
 }
 

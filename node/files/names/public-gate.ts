@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { publishingRisk, follows, outsideMarkOf, publicRootOf, publishesAll } from '../pins/index.ts'
@@ -38,10 +39,10 @@ export class PublicGate {
     const stuck = (isLeader ? [...follows.entries(tree)] : []).flatMap(([name, { held, next }]) => {
       const { cid, reason } = this.#refused.get(name) ?? {}
       if (cid !== undefined && cid !== held && cid !== next && cid === agreedNames.get(tree, name)?.[0]?.[0])
-        return { name, reason, remedy: `check ${cid}, and run \`kairos pin add @${name} --follow --confirm-public\`` }
+        return { name, reason, remedy: `check ${cid}, and run ${kairos(`pin add @${name} --follow --confirm-public`)}` }
       const state = next === null ? undefined : outsideMarkOf(tree, next)?.report?.state
       if (next === null || state === undefined || state === 'fetching' || !this.#waitsFor(name, held, next)) return []
-      return { name, reason: `no source has supplied all of ${next}`, remedy: `see \`kairos pin status ${next}\`` }
+      return { name, reason: `no source has supplied all of ${next}`, remedy: `see ${kairos(`pin status ${next}`)}` }
     })
     const [first, ...others] = stuck
     if (first === undefined) return []

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf, suggestName } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -115,7 +116,7 @@ export class Resolver {
     }
     if (at === undefined || found.name !== undefined) return found
     throw new CodedError('E_INVALID_INPUT', `${text} is no name with versions, so --at does not apply`, {
-      hint: '`kairos name ls` lists the names',
+      hint: `${kairos('name ls')} lists the names`,
     })
   }
 
@@ -167,7 +168,7 @@ export class Resolver {
     const why = isWitness ? 'a witness cannot know whether its cell has that name' : 'nothing has that name'
     const hint = isWitness
       ? 'give the CID, or ask a full or light node'
-      : 'give CID, CID/path or a name; `kairos name ls` and `kairos pin ls` list them'
+      : `give CID, CID/path or a name; ${kairos('name ls')} and ${kairos('pin ls')} list them`
     throw new CodedError(
       'E_CID_INVALID',
       `"${text.trim().slice(0, 255)}" is not a CID, and ${why}`,
@@ -285,12 +286,12 @@ export class Resolver {
     if (cid === undefined) {
       if (!isOutside) return undefined
       throw new CodedError('E_NAME_UNPROVEN', message, {
-        hint: `this node knows no kept version of it; if \`kairos pin ls\` lists one, \`kairos name set ${name} CID\` continues it under a name of this cell. \`kairos doctor\` says how to return`,
+        hint: `this node knows no kept version of it; if ${kairos('pin ls')} lists one, ${kairos(`name set ${name} CID`)} continues it under a name of this cell. ${kairos('doctor')} says how to return`,
       })
     }
     if (stale) return { path: [cid, ...below].join('/'), kind: 'foreign' }
     throw new CodedError('E_NAME_UNPROVEN', message, {
-      hint: `--stale reads the last version that this cell has, and \`kairos name set ${name} ${cid}\` continues it under a name of this cell`,
+      hint: `--stale reads the last version that this cell has, and ${kairos(`name set ${name} ${cid}`)} continues it under a name of this cell`,
     })
   }
 

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -170,7 +171,7 @@ function makingSet(inCell: () => CellNames): MakeSet {
 function requireSettable(name: string): void {
   if (NAME.test(name)) return
   throw new CodedError('E_INVALID_INPUT', `"${name}" cannot be the name of shared, followed or published content`, {
-    hint: 'give it a name with up to 64 of a–z, 0–9, ".", "_" and "-", with --name or `kairos name mv`',
+    hint: `give it a name with up to 64 of a–z, 0–9, ".", "_" and "-", with --name or ${kairos('name mv')}`,
   })
 }
 

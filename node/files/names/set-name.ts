@@ -1,6 +1,7 @@
 // `name set`, and every other way in which a set name gets its next version.
 import { CID } from 'multiformats/cid'
 import { pinOf, type Terms } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { isNameOrLabel, parsePath } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { includesCell, joinAudiences, MESH, type Audience } from '../../base/host/audience.ts'
@@ -149,7 +150,7 @@ async function requireMayKeep({ cell }: CellNames, name: string, caller: Caller)
   await cell.requireKnown(nameUpdate.type)
   if (isModel(cell.tree, name))
     throw new CodedError('E_INVALID_INPUT', `${name} is a model, which has its own rule for old versions`, {
-      hint: 'give --keep to `kairos model add`',
+      hint: `give --keep to ${kairos('model add')}`,
     })
 }
 
@@ -322,7 +323,7 @@ async function requireShareable(
   const risk = await sharingRisk(node, path, asker.signal)
   if (risk === undefined) return
   throw new CodedError('E_INVALID_INPUT', `the shared name was not set: ${risk}`, {
-    hint: `check the content, and as the owner first run \`kairos pin add ${path} --share CELLS --confirm-share\``,
+    hint: `check the content, and as the owner first run ${kairos(`pin add ${path} --share CELLS --confirm-share`)}`,
   })
 }
 

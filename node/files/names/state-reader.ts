@@ -4,6 +4,7 @@ import { isAfter, judgeState, newestKnown, statementCodec } from '../../../conse
 import type { CellVersion, StateStatement, StateVerdict } from '../../../consensus/chain/signed-state.ts'
 import type { Operator } from '../../../consensus/chain/types.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
@@ -141,7 +142,7 @@ export class StateReader {
     const own = this.#node.membership.self.cell
     if (cell === own || !isOutOfMesh(this.#node)) throw failure
     throw new CodedError(codeOf(failure), `this cell, ${own}, has left the mesh, so ${cell} no longer answers it`, {
-      hint: '`kairos doctor` says how to return',
+      hint: `${kairos('doctor')} says how to return`,
     })
   }
 

@@ -1,10 +1,12 @@
 import { pinOf, storedClaims, type Tree } from '../../../consensus/cell-state/index.ts'
 import {
   command,
+  configure,
+  elsewhere,
+  kairos,
   onNodes,
   phrase,
   suggest,
-  configure,
   type Action,
   type Advice,
 } from '../../../protocols/shared/advice.ts'
@@ -55,7 +57,7 @@ function adviseOnLoss(tree: Tree | undefined, cid: string): Advice {
   // The claims of a removed folder expire, and are not renewed.
   const id = claimants.find(({ kind, expires }) => kind === 'folder' && !expires)?.id?.slice(0, 12)
   if (id === undefined) return remove
-  return suggest`${remove}; the folder ${id} would pin it again, so first run \`kairos folder status ${id} --verify\` on a device and \`kairos folder prune ${id}\` here, which removes all earlier versions, or give the folder up with ${command('folder rm', [id, '--everywhere'], IF_LOST)}`
+  return suggest`${remove}; the folder ${id} would pin it again, so first run ${elsewhere('folder status', [id, '--verify'])} on a device and ${kairos(`folder prune ${id}`)} here, which removes all earlier versions, or give the folder up with ${command('folder rm', [id, '--everywhere'], IF_LOST)}`
 }
 
 function adviseOnSleeper(name: string): Advice {
@@ -68,7 +70,7 @@ function failed({ failed: { count, first } }: PinHealth, tree: Tree | undefined)
   return bad(
     'pins',
     `${counted(count)} failed here; the first one is ${first.cid}${why}`,
-    suggest`\`kairos pin status --local --filter pin_error\` lists them; when the cause is mended, run ${command('pin recover', ['--local'])}; ${adviseOnLoss(tree, first.cid)}`,
+    suggest`${kairos('pin status --local --filter pin_error')} lists them; when the cause is mended, run ${command('pin recover', ['--local'])}; ${adviseOnLoss(tree, first.cid)}`,
   )
 }
 
@@ -78,7 +80,7 @@ function queue({ underWay: { count, idleMs = 0 } }: PinHealth): Finding {
   return bad(
     'pin queue',
     `${counted(count)} under way, and nothing has moved for ${Math.round(idleMs / 60_000)} minutes`,
-    '`kairos pin status --local --filter pinning,pin_queued` shows what each pin waits for; start a node that has the content',
+    `${kairos('pin status --local --filter pinning,pin_queued')} shows what each pin waits for; start a node that has the content`,
   )
 }
 
@@ -86,7 +88,7 @@ function handover({ withheld = [] }: PinHealth): Finding[] {
   const [first] = withheld
   if (first === undefined) return []
   const message = `this node keeps its copy of ${counted(withheld.length)}, because another copy cannot be read`
-  const remedy = `keep this node running, so that the holder repairs its copy from it; kairos pin status ${first.cid} shows the repair`
+  const remedy = `keep this node running, so that the holder repairs its copy from it; ${kairos(`pin status ${first.cid}`, '')} shows the repair`
   return [warning('pin handover', `${message}: ${first.reason}`, remedy)]
 }
 
@@ -126,7 +128,7 @@ function checkCopies(census: Census | undefined, tree: Tree | undefined): Findin
   return bad(
     'pin copies',
     `${message}, because it failed on ${names}`,
-    suggest`\`kairos pin status ${cid}\` says why, and ${plan}${exit}`,
+    suggest`${kairos(`pin status ${cid}`)} says why, and ${plan}${exit}`,
   )
 }
 
@@ -162,7 +164,7 @@ function proofs({ unproven, agreed, short: { looked } }: CellPinHealth): Finding
   return bad(
     'pin proofs',
     `${counted(unproven)} with a copy that failed its audit${among}`,
-    suggest`\`kairos pin status --filter pin_error\` names the nodes; run ${command('repo verify', ['--repair'], { on: 'nodes' })} there, and look at the disk`,
+    suggest`${kairos('pin status --filter pin_error')} names the nodes; run ${command('repo verify', ['--repair'], { on: 'nodes' })} there, and look at the disk`,
   )
 }
 
@@ -171,6 +173,6 @@ function space({ isSpaceKnown }: CellPinHealth): Finding {
   return warning(
     'pin space',
     'the cell does not know this node’s capacity yet',
-    'the node reports it within 30 seconds of starting, if the cell has a leader; see kairos cell status',
+    `the node reports it within 30 seconds of starting, if the cell has a leader; see ${kairos('cell status', '')}`,
   )
 }

@@ -1,4 +1,5 @@
 import { isDraining, pinOf, pinsHeldBy, seats, type AgreedPin } from '../../../consensus/cell-state/index.ts'
+import { elsewhere, kairos, quoted, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { featureClaims, ownerOf } from './claims/owners.ts'
@@ -115,16 +116,15 @@ function stalledByLoss({ cell }: DrainInit, left: number, lost: readonly Lost[])
   const what = by === undefined ? pin.name : ownerOf(by).what
   const more = lost.length > 1 ? `, and of ${lost.length - 1} more` : ''
   const folder = by?.startsWith('folder:') === true ? by.slice('folder:'.length).slice(0, 12) : undefined
-  const remove = `kairos pin rm ${pin.cid} --all-claims`
+  const remove = kairos(`pin rm ${pin.cid} --all-claims`, '')
   // The cell pins the roots of a folder again as long as its history has them.
   const giveUp =
     folder === undefined
       ? `add the content again, or give it up with ${remove}`
-      : `kairos folder status NAME --verify on a device names the damaged files and stores them again; then kairos folder ` +
-        `prune ${folder} gives up all earlier versions. If the pin is that of a link or a removed folder, run ${remove}`
+      : suggest`${quoted(elsewhere('folder status', ['NAME', '--verify']), '')} on a device names the damaged files and stores them again; then ${kairos(`folder prune ${folder}`, '')} gives up all earlier versions. If the pin is that of a link or a removed folder, run ${remove}`
   const why = `no member has a whole copy of ${pin.cid}${what ? ` (${what})` : ''}${more}: ${reason}`
   return new CodedError('E_DRAIN_STALLED', `${copies(left)} of this node did not move elsewhere: ${why}`, {
-    hint: `start any node that has the content. Otherwise ${giveUp}. kairos leave --no-drain leaves without moving what remains`,
+    hint: suggest`start any node that has the content. Otherwise ${giveUp}. ${kairos('leave --no-drain', '')} leaves without moving what remains`,
   })
 }
 
@@ -136,8 +136,8 @@ async function refuseShort({ cell, mesh, pinsetIndex }: DrainInit): Promise<void
   const example = `${first.name || first.cid} wants ${first.wants} copies, but the other members can hold only ${first.has}`
   throw new CodedError('E_DRAIN_SHORT', `no other member can take ${copies(count)} of this node: ${example}`, {
     hint:
-      'start the members that are away or add one (kairos invite --role full), ask for fewer copies ' +
-      '(kairos pin add CID --rmin N), or leave without moving them: kairos leave --no-drain',
+      `start the members that are away or add one (${kairos('invite --role full', '')}), ask for fewer copies ` +
+      `(${kairos('pin add CID --rmin N', '')}), or leave without moving them: ${kairos('leave --no-drain', '')}`,
   })
 }
 
@@ -154,7 +154,7 @@ async function* held(
 
 function stalled(left: number, why: string): CodedError {
   return new CodedError('E_DRAIN_STALLED', `${copies(left)} of this node did not move elsewhere: ${why}`, {
-    hint: '`kairos pin plan` shows what repair would move, and `kairos pin status` shows what is slow. Check that pins.repair is true on the leader. To wait longer, use --drain-timeout; to leave without moving the copies, run `kairos leave --no-drain`',
+    hint: `${kairos('pin plan')} shows what repair would move, and ${kairos('pin status')} shows what is slow. Check that pins.repair is true on the leader. To wait longer, use --drain-timeout; to leave without moving the copies, run ${kairos('leave --no-drain')}`,
   })
 }
 

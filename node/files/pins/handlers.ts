@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { contentPath, isCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -187,7 +188,7 @@ function update(node: NodeContext, { params, asker }: Call<ParamsOf<typeof route
     const hosts = copies?.map(({ host }) => host) ?? []
     if (cell !== undefined && hosts.some((host) => isHeldBack(cell.tree, from, host)))
       throw new CodedError('E_INVALID_INPUT', `both stay pinned, because a copy of ${from} at a host is unconfirmed`, {
-        hint: 'confirm or end it as `kairos share ls` shows, and repeat the command',
+        hint: `confirm or end it as ${kairos('share ls')} shows, and repeat the command`,
       })
     if (hosts.length > 0) await (await node.load(pinHosting)).place(to, { add: hosts, end: [] }, asker)
   })

@@ -4,6 +4,7 @@ import { z } from 'zod'
 import { sleeps } from '../../../consensus/cell-state/index.ts'
 import { askPins, createPinsHandler } from '../../../protocols/pins/index.ts'
 import { query } from '../../../protocols/query/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Handler } from '../../../protocols/shared/serve.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
@@ -386,7 +387,7 @@ function peerIdOf({ membership, cell }: PinsInit, text: string): string {
   const found = peerIdNamed(met, text) ?? (cell && peerIdNamed(agreedMembers(cell.state), text))
   if (found !== undefined) return found
   throw new CodedError('E_MEMBER_UNKNOWN', `no member of cell ${self.cell} is named ${text}`, {
-    hint: '`kairos members` lists them',
+    hint: `${kairos('members')} lists them`,
   })
 }
 

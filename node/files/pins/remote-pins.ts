@@ -1,4 +1,5 @@
 import { askPins, type PinOp } from '../../../protocols/pins/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import type { Asker } from '../../base/http/caller.ts'
@@ -123,7 +124,7 @@ export class LightClientPins implements PinOperations {
       return ask('remove', [path, asked], asker.signal).catch((error: unknown) => {
         if (which.name === undefined || codeOf(error) !== 'E_PARAMETER') throw error
         throw new CodedError('E_MEMBER_OUTDATED', 'the full node that was asked cannot remove one name of a pin yet', {
-          hint: `upgrade the full nodes; \`kairos pin rm ${path}\` removes the content under all its names`,
+          hint: `upgrade the full nodes; ${kairos(`pin rm ${path}`)} removes the content under all its names`,
         })
       })
     }
@@ -212,7 +213,7 @@ export class LightClientPins implements PinOperations {
 /** Pins that this node keeps itself must not be mistaken for pins that its cell has agreed on. */
 function notHere(what: string): CodedError {
   return new CodedError('E_NOT_IN_ROLE', `a light node does not have ${what}`, {
-    hint: 'ask a full node of the cell; `kairos pin ls --local` lists what this node keeps itself',
+    hint: `ask a full node of the cell; ${kairos('pin ls --local')} lists what this node keeps itself`,
   })
 }
 
@@ -235,7 +236,7 @@ function noHost(cell: string): CodedError {
     'E_PEER_UNREACHABLE',
     `no full node of cell ${cell} is connected, and a light node needs one for this`,
     {
-      hint: '`kairos peers` shows which peers are connected; to pin on this node only, use --local',
+      hint: `${kairos('peers')} shows which peers are connected; to pin on this node only, use --local`,
     },
   )
 }

@@ -1,4 +1,5 @@
 import { CID } from 'multiformats/cid'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { LocalPins } from '../content/index.ts'
 import { Scheduler, type PeriodicTask, type ScheduledTasks } from '../../base/host/scheduler.ts'
@@ -319,7 +320,7 @@ export class OwnPins implements PinOperations, Service {
     const pin = await this.#find(cid)
     if (pin !== undefined) return { cid, pin }
     throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, {
-      hint: '`kairos pin ls` lists the pins of this node; a full node knows those of the cell',
+      hint: `${kairos('pin ls')} lists the pins of this node; a full node knows those of the cell`,
     })
   }
 

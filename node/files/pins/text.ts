@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import type { Named } from './types.ts'
 import type {
   PinClaim,
@@ -146,7 +147,7 @@ export function statusText(status: PinStatusDocument, now: number, width?: numbe
     reason === null ? [] : lines(`${nameOf(copy)}: ${reasonText(reason)}`, width),
   )
   const released = status.released
-    ? [`${releasedText(status.released)}; \`kairos host free ${status.released.by}\` frees it now`]
+    ? [`${releasedText(status.released)}; ${kairos(`host free ${status.released.by}`)} frees it now`]
     : []
   const notes = [...released, ...(status.hosts ?? []).map((copy) => hostedCopyText(copy, now)), ...outsideLines(status)]
   return `${title}\n${copies.length === 0 ? '' : narrowTable(COPY_HEADER, copies, width, { ids: ['NODE'], drop: ['TRIES', 'PROVEN', 'SINCE'] })}${[...reasons, ...notes.flatMap((line) => lines(line, width))].join('')}`
@@ -260,7 +261,7 @@ export function planText(
     ),
     ...(counted === undefined
       ? []
-      : lines(`only the copies of the first ${counted} pins were counted; \`kairos stable\` counts all`, width)),
+      : lines(`only the copies of the first ${counted} pins were counted; ${kairos('stable')} counts all`, width)),
   ].join('')
 }
 

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
@@ -110,7 +111,7 @@ function refuseFailed({ cid, copies }: PinStatusDocument, wanted = copies.length
   throw new CodedError(
     code === 'too_large' ? 'E_DAG_TOO_LARGE' : 'E_CONTENT_MALFORMED',
     `${cid} cannot be pinned: ${first.name}: ${message}`,
-    { hint: 'retrying will not help; `kairos pin rm` removes the pin' },
+    { hint: `retrying will not help; ${kairos('pin rm')} removes the pin` },
   )
 }
 
@@ -125,9 +126,9 @@ function late({ cid, pinned, copies }: PinStatusDocument, wanted = copies.length
   return new CodedError('E_TIMEOUT', `${cid}: ${pinned} of ${wanted} copies are pinned; ${why.join('; ')}`, {
     hint:
       away.length === 0
-        ? 'the pin is agreed and pinning continues: `kairos pin status` shows its progress'
+        ? `the pin is agreed and pinning continues: ${kairos('pin status')} shows its progress`
         : `The pin is agreed, and pinning continues when ${away.join(' and ')} can be reached. To use other holders, run ` +
-          `\`kairos pin add ${cid} --replication N --allocations NAME,NAME\`. ` +
+          `${kairos(`pin add ${cid} --replication N --allocations NAME,NAME`)}. ` +
           'To wait for fewer copies, give --wait-limit; to wait longer, give --wait-timeout.',
   })
 }

@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { PRIVATE, type Audience } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -22,15 +23,15 @@ export async function setPinShare(
   const claim = pin && claimsOn(cell.tree, pin).find(({ by }) => by === OWNER)
   if (pin === undefined || claim === undefined)
     throw new CodedError('E_PIN_UNKNOWN', `the owner has not pinned ${cid}, so it cannot be shared`, {
-      hint: `run \`kairos pin add ${cid} --share ${share.join(',')}\``,
+      hint: `run ${kairos(`pin add ${cid} --share ${share.join(',')}`)}`,
     })
   const risk = confirm || audience.length === 0 ? undefined : await sharingRisk(node, cid, signal)
   if (risk !== undefined)
     throw new CodedError('E_INVALID_INPUT', `${cid} is pinned but not shared: ${risk}`, {
-      hint: `check it with \`kairos ls ${cid}\`, and as the owner repeat the command with --confirm-share`,
+      hint: `check it with ${kairos(`ls ${cid}`)}, and as the owner repeat the command with --confirm-share`,
     })
   const hint = (link: CID): string =>
-    `if those cells may read the linked content, run \`kairos pin add ${link} --share ${audience}\` first`
+    `if those cells may read the linked content, run ${kairos(`pin add ${link} --share ${audience}`)} first`
   if (checkLinks === true && claim.mode === 'recursive')
     await requireNoPrivateLink(node, { root: CID.parse(cid), audience, hint }, signal)
   await sweep(node)

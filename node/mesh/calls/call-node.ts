@@ -4,6 +4,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { sendCall } from '../../../protocols/calls/client.ts'
 import { BULK_CALLS_PROTOCOL, CALLS_PROTOCOL } from '../../../protocols/calls/constants.ts'
 import type { Head } from '../../../protocols/calls/wire.ts'
+import { fromElsewhere, kairos } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf, type ErrorDetails } from '../../../protocols/shared/errors.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
@@ -19,7 +20,7 @@ const OPEN_TIMEOUT_MS = 10_000
 
 export interface CallingNode {
   network: Pick<NodeContext['network'], 'libp2p' | 'connect' | 'status'>
-  membership?: Pick<NodeContext['membership'], 'member' | 'limitOf'> | undefined
+  membership?: Pick<NodeContext['membership'], 'limitOf' | 'member' | 'self'> | undefined
 }
 export type ItemOf<R extends Route> = R['answers'] extends { bytes: object } ? Uint8Array : RowOf<R>
 
@@ -74,7 +75,20 @@ export async function* streamNode<R extends Route>(
     ...(route.peers?.isBulk ? { silenceMs: waitMs, waitMs: Infinity } : { silenceMs, waitMs }),
     broken: (cause) => brokenOff(nameOf(node, `${peer}`), route, cause),
   })
-  for await (const message of messages) yield decodeAnswer(route, message) as ItemOf<R>
+  try {
+    for await (const message of messages) yield decodeAnswer(route, message) as ItemOf<R>
+  } catch (error) {
+    throw withPlace(node, peer, error)
+  }
+}
+
+/** The commands in the refusal of another operator are for that operator's nodes. */
+function withPlace({ membership }: CallingNode, peer: PeerId | string, error: unknown): unknown {
+  const cell = membership?.member(peer)?.cell
+  if (!(error instanceof CodedError) || cell === undefined || cell === membership?.self.cell) return error
+  // An error that has a cause was made on this node.
+  if (error.hint === undefined || error.cause !== undefined) return error
+  return new CodedError(error.code, error.message, { hint: fromElsewhere(error.hint, { on: 'cells', names: [cell] }) })
 }
 
 function headOf(route: Route, caller: Caller | undefined): Head {
@@ -116,7 +130,11 @@ export function outdated(name: string): CodedError {
 }
 
 function unreachable(message: string, cause: unknown, details?: ErrorDetails): CodedError {
-  return new CodedError('E_PEER_UNREACHABLE', message, { hint: '`kairos peers` shows the connections', cause, details })
+  return new CodedError('E_PEER_UNREACHABLE', message, {
+    hint: `${kairos('peers')} shows the connections`,
+    cause,
+    details,
+  })
 }
 
 function nameOf({ membership, network }: CallingNode, peerId: string): string {

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { printable } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -24,7 +25,7 @@ export function createReroute(node: NodeContext): Reroute {
     const peerId = peerIdNamed([self, ...node.membership.members()], onNode)
     if (peerId === undefined)
       throw new CodedError('E_INVALID_INPUT', `this node knows no member ${onNode}`, {
-        hint: '`kairos peers` lists them',
+        hint: `${kairos('peers')} lists them`,
       })
     return peerId === self.peerId ? own : passToNode(node, route, peerId)
   }

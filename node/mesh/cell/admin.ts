@@ -11,6 +11,7 @@ import {
   requestOf,
   rosterEntry,
 } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { MIN_COMMAND_VERSION } from './command-versions.ts'
 import type { Commands } from './commands.ts'
@@ -85,16 +86,16 @@ export class CellAdmin implements Omit<
     }
     if (to !== undefined && isQuarantined(this.#tree, to))
       throw new CodedError('E_MEMBER_QUARANTINED', `${this.#nameOf(to) || to} is in quarantine, so it must not lead`, {
-        hint: 'name another voter, or end the quarantine with `kairos member release`',
+        hint: `name another voter, or end the quarantine with ${kairos('member release')}`,
       })
     if (member !== undefined && isPermanentLearner(this.#tree, member))
       throw new CodedError('E_INVALID_INPUT', `${this.#nameOf(member.peerId) || to} is a learner, so it cannot lead`, {
-        hint: 'name a voter; `kairos members` lists them',
+        hint: `name a voter; ${kairos('members')} lists them`,
       })
     if (cell.configuration.voters.length === 1) throw nobodyElse()
     if (member?.id === before)
       throw new CodedError('E_INVALID_INPUT', `${this.#nameOf(member.peerId) || to} is the leader already`, {
-        hint: 'name another voter; `kairos members` lists them',
+        hint: `name another voter; ${kairos('members')} lists them`,
       })
     await until(() => cell.status.leader !== before || cell.transfer(member?.id), 'no other voter answers')
     await until(() => cell.status.leader !== 0 && cell.status.leader !== before, 'nobody took the leadership over')
@@ -112,7 +113,7 @@ export class CellAdmin implements Omit<
     const { cell } = running()
     if (cell.isSendingSnapshot)
       throw new CodedError('E_CELL_BUSY', 'another member is fetching a snapshot from this node', {
-        hint: 'try again when `kairos cell status` shows that the member has caught up',
+        hint: `try again when ${kairos('cell status')} shows that the member has caught up`,
       })
     // The first call may only join a snapshot that began earlier.
     const { applied } = cell
@@ -182,7 +183,7 @@ export class CellAdmin implements Omit<
 
   #notFullNode(peerId: string, purpose: string): CodedError {
     return new CodedError('E_MEMBER_UNKNOWN', `${this.#nameOf(peerId) || peerId} is not a member of this cell`, {
-      hint: `only a full node that \`kairos members\` lists can ${purpose}; a new node is listed once it has run`,
+      hint: `only a full node that ${kairos('members')} lists can ${purpose}; a new node is listed once it has run`,
     })
   }
 
@@ -201,6 +202,6 @@ export class CellAdmin implements Omit<
 
 function nobodyElse(): CodedError {
   return new CodedError('E_INVALID_INPUT', 'this node is the leader, and no other member can take over', {
-    hint: 'name another voter; `kairos members` lists them',
+    hint: `name another voter; ${kairos('members')} lists them`,
   })
 }

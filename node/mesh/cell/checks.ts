@@ -1,4 +1,4 @@
-import { adviceOf } from '../../../protocols/shared/advice.ts'
+import { adviceOf, kairos } from '../../../protocols/shared/advice.ts'
 import { machineTime } from '../../base/host/wall-clock.ts'
 import { checkLinks, checkTolerance, type LinkMap } from './links/index.ts'
 import { cellReasons, namesOf } from './operations.ts'
@@ -82,12 +82,12 @@ function leadership(
     const message = `led by ${nameOf(leader)} in term ${term}`
     if (hasQuorum) return good('cell', message)
     return diagnosed(
-      warning('cell', `${message}; this node is not connected to a quorum of voters`, 'see kairos peers'),
+      warning('cell', `${message}; this node is not connected to a quorum of voters`, `see ${kairos('peers', '')}`),
     )
   }
   const remedy =
     problem === null
-      ? 'start the other voters that kairos members --stale lists: the cell needs a majority of them'
+      ? `start the other voters that ${kairos('members --stale', '')} lists: the cell needs a majority of them`
       : adviceOf(problem, 'look up the code in the list of errors, and check the log')
   return diagnosed(bad('cell', reason ?? 'no leader', remedy))
 }
@@ -102,7 +102,7 @@ function tolerance({ status: { voters, learners } }: CellService, members: CellM
   const isComing = members.some(({ peerId, sleeps }) => !sleeps && learners.includes(peerId))
   const next = isComing
     ? 'a third voter is catching up; wait for it'
-    : 'invite a third full node, or run `kairos member sleeps NAME` for one that is not always on'
+    : `invite a third full node, or run ${kairos('member sleeps NAME')} for one that is not always on`
   return advice('cell voters', '2 voters: if either one fails, the cell stops', next)
 }
 
@@ -140,7 +140,7 @@ function log({ status: { appliedIndex, snapshotIndex } }: CellService): Finding 
   return bad(
     'cell log',
     `${length} entries since the last snapshot, so the log keeps growing`,
-    'run kairos cell snapshot; if that fails, its error gives the reason',
+    `run ${kairos('cell snapshot', '')}; if that fails, its error gives the reason`,
   )
 }
 

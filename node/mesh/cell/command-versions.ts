@@ -1,4 +1,5 @@
 import type { CommandTable, Tree } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { Pause } from '../../../protocols/shared/pause.ts'
 import { writableVersion } from '../../base/host/trial.ts'
@@ -165,7 +166,7 @@ export class CommandVersions {
     const details = lacks.some((one) => one.known !== undefined) ? { kind: 'earlier-release' as const } : undefined
     if (peerId === this.#init.self)
       return new CodedError('E_MEMBER_OUTDATED', `the command ${type} is not used while its release is on trial`, {
-        hint: 'try again when `kairos update status` shows that the release is confirmed',
+        hint: `try again when ${kairos('update status')} shows that the release is confirmed`,
         details,
       })
     const why =
@@ -173,7 +174,7 @@ export class CommandVersions {
         ? `may not know the command ${type}: it has not reported which version of the cell's commands it supports`
         : `does not know the command ${type} yet: it knows version ${known} of the cell's commands, not ${version}`
     return new CodedError('E_MEMBER_OUTDATED', `${names[0]} ${why}`, {
-      hint: `start ${names.join(', ')} with this release and try again; \`kairos member rm NAME --lost\` removes a member that is gone for good`,
+      hint: `start ${names.join(', ')} with this release and try again; ${kairos('member rm NAME --lost')} removes a member that is gone for good`,
       details,
     })
   }

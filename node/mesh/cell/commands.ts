@@ -10,6 +10,7 @@ import {
   type FeatureRequest,
   type Result,
 } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { ERRORS } from '../../base/host/errors.ts'
 import { clock } from '../../base/host/monotonic-clock.ts'
@@ -216,7 +217,7 @@ function refusalOf({ code, at, wants, has }: Result & { ok: false }): string {
 
 function hintOf({ has }: Result & { ok: false }): string | undefined {
   if (has === undefined) return undefined
-  const more = 'add more members, each in its own failure domain, with `kairos invite --role full`'
+  const more = `add more members, each in its own failure domain, with ${kairos('invite --role full')}`
   return has === 0 ? more : `ask for fewer copies (\`--rmin ${has}\`), or ${more}`
 }
 

@@ -1,4 +1,5 @@
 import { generationOf } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -69,7 +70,7 @@ export function create(node: NodeContext): RunningFeature {
       (node.cell?.generations.list() ?? [])
         .filter(({ pausesWrites }) => pausesWrites)
         .map(
-          ({ name }) => `writes are paused, because ${name} runs another history of the cell; run \`kairos recover\``,
+          ({ name }) => `writes are paused, because ${name} runs another history of the cell; run ${kairos('recover')}`,
         ),
     checks: async () => [
       // The chain tells a newcomer whose vote it waits for.
@@ -102,7 +103,7 @@ async function remove(
   } catch (error) {
     const message = `${removal.name} was removed, but its tokens may still be valid: ${messageOf(error)}`
     throw new CodedError(codeOf(error), message, {
-      hint: `run \`kairos member rm ${removal.peerId}${stolen ? ' --stolen' : ''}\``,
+      hint: `run ${kairos(`member rm ${removal.peerId}${stolen ? ' --stolen' : ''}`)}`,
     })
   }
   return advice.length === 0 ? removal : { ...removal, advice }

@@ -1,5 +1,6 @@
 import { certified, formatDeparture, requestOf, roster } from '../../../consensus/cell-state/index.ts'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../membership/index.ts'
 import { leaveCell } from './members/leave.ts'
@@ -98,7 +99,7 @@ function describeDrain(peerId: string, name: string, draining: boolean, rows: Ce
   const drain = { peerId, name, draining, copies: rows.find((one) => one.peerId === peerId)?.copies ?? 0 }
   if (!draining || !rows.every((one) => one.draining)) return drain
   const stuck = `No other member takes copies, so those of ${name} stay, and the cell can store nothing new.`
-  return { ...drain, advice: [`${stuck} Invite a full node, or run \`kairos member undrain ${name}\`.`] }
+  return { ...drain, advice: [`${stuck} Invite a full node, or run ${kairos(`member undrain ${name}`)}.`] }
 }
 
 /** Returns one summary if this node has a cell, and none otherwise. */
@@ -191,7 +192,7 @@ async function find(cell: CellService, { membership, cellState }: CellParts, tex
     if (found !== undefined) return found
   }
   throw new CodedError('E_MEMBER_UNKNOWN', `no known node is named ${text}`, {
-    hint: '`kairos members` lists the cell, `kairos peers` all others',
+    hint: `${kairos('members')} lists the cell, ${kairos('peers')} all others`,
   })
 }
 
@@ -215,7 +216,7 @@ function itself(): CodedError {
     'E_INVALID_INPUT',
     'a node cannot remove itself, because that would permanently revoke its key',
     {
-      hint: 'to hand over and leave the cell, run `kairos leave`',
+      hint: `to hand over and leave the cell, run ${kairos('leave')}`,
     },
   )
 }

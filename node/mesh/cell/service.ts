@@ -5,7 +5,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { Cell, EngineRefusal, type DesiredMember, type EngineStatus } from '../../../consensus/raft/index.ts'
 import type { MeshState } from '../../../consensus/chain/types.ts'
 import { FOUNDER_RAFT_ID } from '../../../consensus/cell-state/index.ts'
-import { adviceOf, hintOf } from '../../../protocols/shared/advice.ts'
+import { adviceOf, hintOf, kairos } from '../../../protocols/shared/advice.ts'
 import type { RaftTransport } from '../../../protocols/raft/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { loadRaft } from '../../../wasm/raft/load.ts'
@@ -479,7 +479,7 @@ export class NodeCell implements CellService {
     if (cell !== undefined && commands !== undefined && this.#problem === undefined) return { cell, commands }
     const reason = this.#problem?.message ?? 'this node is not a member of its cell yet'
     throw new CodedError('E_NO_QUORUM', reason, {
-      hint: adviceOf(this.#problem ?? {}, '`kairos cell status` shows its progress'),
+      hint: adviceOf(this.#problem ?? {}, `${kairos('cell status')} shows its progress`),
       details: this.#problem?.details,
     })
   }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import type {
   CellDocument,
   CellMemberRow,
@@ -89,7 +90,7 @@ interface OtherNodes {
 export function othersText({ others = [], moreOthers }: OtherNodes, width: number | undefined): string {
   if (others.length === 0) return ''
   const rows = others.map(({ peerId, name, role }) => [peerId, name, role])
-  const more = moreOthers === undefined ? '' : `and ${moreOthers} more; \`kairos peers\` lists them\n`
+  const more = moreOthers === undefined ? '' : `and ${moreOthers} more; ${kairos('peers')} lists them\n`
   return `\nWithout a vote:\n${narrowTable(['PEER', 'NAME', 'ROLE'], rows, width, { ids: ['PEER'] })}${more}`
 }
 
@@ -144,7 +145,7 @@ export function grantText({ name }: GrantDocument): string {
 export function drainText({ name, draining, copies, advice = [] }: DrainDocument): string {
   if (!draining) return `${printable(name)} is drained no more`
   const left = `${copies} ${copies === 1 ? 'copy' : 'copies'}`
-  return [`${name} is drained: ${left} to move, as kairos members shows`, ...advice]
+  return [`${name} is drained: ${left} to move, as ${kairos('members', '')} shows`, ...advice]
     .map((line) => printable(line))
     .join('\n')
 }

@@ -1,6 +1,15 @@
 import { decidesAlone } from '../../../consensus/chain/sites.ts'
 import { isOverdue } from '../../../consensus/chain/age.ts'
-import { adviceOf, command, FOLLOW_CHAIN, JOIN_ANEW, phrase, suggest } from '../../../protocols/shared/advice.ts'
+import {
+  adviceOf,
+  command,
+  elsewhere,
+  FOLLOW_CHAIN,
+  JOIN_ANEW,
+  kairos,
+  phrase,
+  suggest,
+} from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import type { Confidence } from './catch-up/trust.ts'
 import { nameAbsent } from './documents.ts'
@@ -66,7 +75,7 @@ function growth(summary: ChainSummary): Finding {
     return diagnosed(bad('chain', `${problem.message} (${problem.code})`, remedy))
   }
   if (behind > LARGEST_LAG) {
-    const remedy = 'wait while the node catches up; if the gap does not shrink, check kairos peers and the log'
+    const remedy = `wait while the node catches up; if the gap does not shrink, check ${kairos('peers', '')} and the log`
     return bad('chain', `at epoch ${height}, ${behind} behind its peers`, remedy)
   }
   const pace = finalizedMs === null ? '' : `, final after ${Math.round(finalizedMs.p50)} ms`
@@ -100,7 +109,7 @@ function quorum({ role }: ChainSummary, { operators, total }: ValidatorsDocument
       warning(
         'chain quorum',
         message,
-        'start it, or ask its operator to; `kairos peers` shows why it is not connected',
+        `start it, or ask its operator to; ${kairos('peers')} shows why it is not connected`,
       ),
       'Only its operator can start or remove it.',
     )
@@ -122,7 +131,7 @@ function own(self: string, { out, revoked }: ValidatorsDocument): Finding {
 function operators({ operators, toleratedFaults }: ChainSummary): Finding {
   const count = `${operators} operator${operators === 1 ? '' : 's'}`
   if (toleratedFaults > 0) return good('chain operators', `${count}; ${toleratedFaults} of them may be Byzantine`)
-  const remedy = 'four operators of equal weight tolerate one; invite one with `kairos invite --operator NAME`'
+  const remedy = `four operators of equal weight tolerate one; invite one with ${kairos('invite --operator NAME')}`
   return advice('chain operators', `${count}; the mesh tolerates no Byzantine operator`, remedy)
 }
 
@@ -140,7 +149,7 @@ function clock({ time, behind, problem }: ChainSummary, { state }: ChainService,
   // When no epoch becomes final, its age says nothing about clocks; another finding tells why.
   if (!isSilent || behind > LARGEST_LAG || problem !== null) return good('chain clock', 'agrees with the validators')
   const message = `the last epoch is ${Math.round(age / 1000)} s old by this clock: either the clock is ahead, or the chain has stalled`
-  return bad('chain clock', message, `${remedy}; see kairos validators for who is connected`)
+  return bad('chain clock', message, `${remedy}; see ${kairos('validators', '')} for who is connected`)
 }
 
 /**
@@ -159,7 +168,7 @@ function trust({ trust }: ChainSummary, confidence: Confidence): Finding {
   return warning(
     'chain trust',
     'this node took epochs from another cell after more than the trusting period, and nobody has confirmed them',
-    suggest`run ${FOLLOW_CHAIN} with the checkpoint that \`kairos chain status\` prints on a node that you trust`,
+    suggest`run ${FOLLOW_CHAIN} with the checkpoint that ${elsewhere('chain status')} prints on a node that you trust`,
   )
 }
 
@@ -208,7 +217,7 @@ function messages({ counters: { refusedMessages, evidence, rounds } }: ChainSumm
     warning(
       'chain messages',
       `${refusedMessages} messages of peers were refused since the start${contradicted}`,
-      'kairos_mesh_messages_refused_total gives the reasons; kairos epoch ls shows evidence, and kairos validators shows who was removed',
+      `kairos_mesh_messages_refused_total gives the reasons; ${kairos('epoch ls', '')} shows evidence, and ${kairos('validators', '')} shows who was removed`,
     ),
     SINCE_THE_START,
   )

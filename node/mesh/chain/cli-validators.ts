@@ -1,5 +1,6 @@
 import { InvalidArgumentError, type Command } from 'commander'
 import type { Policy } from '../../../consensus/chain/types.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { listMotions, removeSignalSite, showValidators, voteOnMotion, moveMotion, withdrawMotion } from './routes.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
@@ -61,7 +62,7 @@ function registerVote(validators: Command, io: Io): void {
 
 function motionArgument(text: string): string {
   if (/^[0-9a-f]{1,64}$/.test(text)) return text
-  throw new InvalidArgumentError('Give hexadecimal digits, as `kairos validator motions` shows them.')
+  throw new InvalidArgumentError(`Give hexadecimal digits, as ${kairos('validator motions')} shows them.`)
 }
 
 const PEER = '12D3KooWBmAwcd4PJNJvfV89HwE48nwkRmAgo8Vy3uQEyNNHBox2'
@@ -127,7 +128,7 @@ function registerGeneration(move: Command, io: Io): void {
     move
       .command('generation')
       .argument('<cell>', 'the cell that was recovered or restored')
-      .argument('<number>', 'its new generation, as `kairos chain status` on that cell shows it', countArgument(1))
+      .argument('<number>', `its new generation, as ${kairos('chain status')} on that cell shows it`, countArgument(1))
       .description(
         'accept the new generation of a cell, so that its attestations count and those of the old one do not',
       )
@@ -144,7 +145,10 @@ function registerMembers(move: Command, io: Io): void {
       .command('members')
       .argument('<cell>', 'a cell that has removed members whose signatures the chain still needs')
       .description('replace the members that the chain lists for a cell, so that its attestations count again')
-      .requiredOption('--member <peers...>', 'its remaining full nodes, as `kairos doctor` on that cell shows them'),
+      .requiredOption(
+        '--member <peers...>',
+        `its remaining full nodes, as ${kairos('doctor')} on that cell shows them`,
+      ),
   ).action((cell: string, { member, ...when }: When & { member: string[] }) =>
     sendMotion(io, { type: 'cell-members', cell, members: member }, when),
   )

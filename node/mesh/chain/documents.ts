@@ -8,7 +8,7 @@ import { countSites } from '../../../consensus/chain/summaries/summary-count.ts'
 import { summariesIn } from '../../../consensus/chain/summaries/summary.ts'
 import type { ComplexQ30, EpochHeader, FinalEpoch, MeshState } from '../../../consensus/chain/types.ts'
 import type { CommitCertificate, Validator } from '../../../consensus/bft/index.ts'
-import { suggest } from '../../../protocols/shared/advice.ts'
+import { kairos, suggest } from '../../../protocols/shared/advice.ts'
 import { toleratedFaults } from '../../../protocols/admission/index.ts'
 import { isMeanOfHalves, isReport, readReport, type PhaseReport } from '../../../protocols/phase/index.ts'
 import { cidText } from '../../../consensus/light/text.ts'
@@ -310,6 +310,6 @@ export function missingQuorum(state: MeshState, naming: Naming): CodedError | un
   const absent = describeAbsent(state, naming)
   if (absent === undefined) return undefined
   return new CodedError('E_MESH_NO_QUORUM', `no epoch becomes final: ${absent}`, {
-    hint: suggest`start them, or find out with kairos peers why they are not connected: more than two thirds of the voting power is needed; ${WAY_OUT}`,
+    hint: suggest`start them, or find out with ${kairos('peers', '')} why they are not connected: more than two thirds of the voting power is needed; ${WAY_OUT}`,
   })
 }

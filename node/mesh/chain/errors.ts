@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { denied, failed, invalid, io, late, refused, unhealthy, type ErrorTable } from '../../base/host/error-kinds.ts'
 
 /** The chain of epochs. */
@@ -162,7 +163,7 @@ export const ERRORS: ErrorTable = {
   E_GOVERNANCE_CLOSED: refused('The motion has ended and accepts no more votes.'),
   E_GOVERNANCE_MOVER: denied('Only the operator who has made a motion can withdraw it.'),
   E_GOVERNANCE_VERSION: refused(
-    'The chain has not switched to the rules of this release yet. `kairos doctor` says why.',
+    `The chain has not switched to the rules of this release yet. ${kairos('doctor')} says why.`,
   ),
   E_GOVERNANCE_VOTED: refused('This validator has already voted on the motion; a vote cannot be changed.'),
   E_GOVERNANCE_GENERATION: refused('The chain already has this generation of the cell, or a later one.'),

@@ -3,7 +3,7 @@ import { findHindrance } from '../../../consensus/chain/participation/machine.ts
 import type { Participant } from '../../../consensus/chain/participation/participant.ts'
 import type { MeshState } from '../../../consensus/chain/types.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
-import { connectTo, FOLLOW_CHAIN, suggest } from '../../../protocols/shared/advice.ts'
+import { connectTo, elsewhere, FOLLOW_CHAIN, kairos, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { describeAbsent, missingQuorum, type Naming } from './documents.ts'
 import { halted } from './recovery/problems.ts'
@@ -19,16 +19,16 @@ export function explainHindrance(participant: Participant, mesh: MeshState, nami
   const absent = mesh.operators.length > 1 ? describeAbsent(mesh, naming) : undefined
   const why = absent === undefined ? '' : `, and the chain has halted unless this node is cut off: ${absent}`
   return new CodedError('E_SYNC_NOBODY', `no connected node serves epochs${why}`, {
-    hint: suggest`check with kairos peers that a full node or a witness of the mesh is connected; if one runs at a new address, run ${connectTo({ on: 'fellow' })}`,
+    hint: suggest`check with ${kairos('peers', '')} that a full node or a witness of the mesh is connected; if one runs at a new address, run ${connectTo({ on: 'fellow' })}`,
   })
 }
 
 function explainStuck({ state: { refusal }, facts: { configured, chain, self } }: Participant): CodedError {
   const why = refusal === undefined ? '' : `: ${refusal}`
-  const checkpoint = 'the checkpoint that `kairos chain status` prints on a node that you trust'
+  const checkpoint = suggest`the checkpoint that ${elsewhere('chain status')} prints on a node that you trust`
   if (configured !== undefined && configured.height > chain.height)
     return new CodedError('E_MESH_CHECKPOINT', `the chain cannot continue at epoch ${configured.height} yet${why}`, {
-      hint: `unset mesh.checkpoint or set it to ${checkpoint}, and restart this node`,
+      hint: suggest`unset mesh.checkpoint or set it to ${checkpoint}, and restart this node`,
     })
   return new CodedError('E_SYNC_PRUNED', `this node cannot catch up from epoch ${chain.height} yet${why}`, {
     hint: suggest`connect a full node of the cell ${self.cell} that is up to date, or run ${FOLLOW_CHAIN} with ${checkpoint}`,

@@ -2,6 +2,7 @@ import { withWeight } from '../../../consensus/chain/sites.ts'
 import { hasVeto, powerOf, type MeshState } from '../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { strictKeyFrom } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { currentMembers, type CellState } from '../cell/index.ts'
 import { operatorOf } from './attestation-proposer.ts'
@@ -92,6 +93,6 @@ export function requireReleased(cell: string, state: MeshState, peerId: string, 
   throw new CodedError('E_TIMEOUT', `the chain still needs the signature or the vote of ${name}`, {
     hint:
       `keep ${name} running until the chain advances and the other voters have caught up with it, and run the command ` +
-      'again; `kairos doctor` shows what holds the chain up, and `member rm --stolen` on another member does not wait',
+      `again; ${kairos('doctor')} shows what holds the chain up, and \`member rm --stolen\` on another member does not wait`,
   })
 }

@@ -1,6 +1,7 @@
 import { isPending } from '../../../consensus/chain/governance.ts'
 import { strictKeyFrom } from '../../../protocols/admission/index.ts'
 import { roundedOmega } from '../../../protocols/phase/index.ts'
+import { elsewhere, kairos, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import type { ChangeDocument, ChainService, MotionDocument, MotionRow, RecordOperations } from './types.ts'
@@ -43,7 +44,7 @@ async function withReportOf(file: Uint8Array, node: string | undefined, parts: C
   const proved = node === undefined ? ((await proving.catch(() => undefined)) ?? file) : await proving
   if (proved !== undefined) return proved
   throw new CodedError('E_REPORT_ABSENT', `the epoch has no report of ${node}`, {
-    hint: '`kairos doctor` on that node says why its reports are not counted; for a cell of more than 32 sites, run the command in that cell',
+    hint: suggest`${elsewhere('doctor')} on that node says why its reports are not counted; for a cell of more than 32 sites, run the command in that cell`,
   })
 }
 
@@ -69,7 +70,7 @@ function changeOf(change: ChangeDocument, parts: ChainParts): Change {
   const present = operators.find(({ cell }) => cell === change.cell)
   if (present === undefined && members.length === 0)
     throw new CodedError('E_MOTION_REFUSED', `the mesh has no operator with the cell ${change.cell}`, {
-      hint: `the cells are ${operators.map(({ cell }) => cell).join(', ')}; a new operator needs --member, or \`kairos invite --operator ${change.cell}\``,
+      hint: `the cells are ${operators.map(({ cell }) => cell).join(', ')}; a new operator needs --member, or ${kairos(`invite --operator ${change.cell}`)}`,
     })
   return { ...change, name: change.name ?? present?.name ?? change.cell, members }
 }
@@ -81,7 +82,7 @@ export function keyOfMember(text: string, { membership }: Pick<Parts, 'membershi
     return strictKeyFrom(named ?? text)
   } catch (cause) {
     throw new CodedError('E_PEER_ID_INVALID', `${text} is neither a peer id nor a known name`, {
-      hint: '`kairos peers` lists the known nodes; for another node, run `kairos id` on it and give its peer id',
+      hint: suggest`${kairos('peers')} lists the known nodes; for another node, run ${elsewhere('id')} on it and give its peer id`,
       cause,
     })
   }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { BYTES_TYPE, defineRoute } from '../../base/http/route.ts'
 import { nothing, peer } from '../../base/http/shapes.ts'
 import { changeDocument, epochDocument, epochRow, failedMotion, motionDocument, validatorsDocument } from './schemas.ts'
@@ -31,7 +32,7 @@ export const exportEpoch = defineRoute({
   path: '/api/v1/epochs/export',
   policy: 'read',
   action: 'chain.read',
-  summary: 'Exports an epoch with everything needed to verify it with `kairos epoch verify`.',
+  summary: `Exports an epoch with everything needed to verify it with ${kairos('epoch verify')}.`,
   params: oneEpoch.extend({
     from: height.exactOptional().describe('Height of the checkpoint at which the proof starts'),
     report: peer

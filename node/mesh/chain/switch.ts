@@ -5,6 +5,7 @@ import { hasSummaries, isVersion9, OWNERS_VERSION, SWITCH_VERSION } from '../../
 import type { MeshState, Motion, Policy } from '../../../consensus/chain/types.ts'
 import { includesKey, isQuorum, totalPower } from '../../../consensus/chain/validators.ts'
 import { defaultIdleEpochMs, foundingReference, type Genesis } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../protocols/shared/peer-of-key.ts'
 import { someOf } from '../../base/cli/text.ts'
@@ -113,7 +114,7 @@ export function checkSwitch(node: Node): Finding[] {
   const awaited = validators.filter((one) => !agreed.includes(one)).map(({ key }) => peerIdOf(key))
   const names = someOf(awaited.map((peerId) => node.membership.recall(peerId)?.name ?? peerId))
   const who = rules.version ? 'all validators' : 'validators with over two thirds of the power'
-  const shortcut = rules.version ? '. `kairos validator move policy version=9` does not wait' : ''
+  const shortcut = rules.version ? `. ${kairos('validator move policy version=9')} does not wait` : ''
   const remedy =
     awaited.length === 0
       ? 'wait a few epochs, because the validators switch it by themselves'

@@ -1,5 +1,6 @@
 import { bandPpm } from '../../../consensus/chain/reference.ts'
 import type { Policy } from '../../../consensus/chain/types.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import type {
   ChainSummary,
   Dissenter,
@@ -377,7 +378,7 @@ function policyPairs(policy: Policy): [string, string][] {
     ['in step', `from a T_sync of ${Math.sqrt(policy.collapseThreshold / ONE_Q30).toFixed(3)}`],
     ['of one operator', `at most ${counted(policy.maxValidators, 'validator')}`],
     ['two votes', policy.doubleVote === 'remove' ? 'put a validator out for good' : 'are noted'],
-    ...(policy.version ? [] : [['rules', 'those of an earlier release; see `kairos doctor`'] as Pair]),
+    ...(policy.version ? [] : [['rules', `those of an earlier release; see ${kairos('doctor')}`] as Pair]),
   ]
 }
 
@@ -385,7 +386,7 @@ function sitePairs({ policy: { rhythm }, operators }: ValidatorsDocument): Pair[
   const sites = operators.flatMap(({ members }) => members.filter(({ isSite }) => isSite))
   const names = sites.map(({ name, peerId }) => nameOr(name, peerId)).join(', ')
   return [
-    ['signal sites', `${names || 'no full node'}; \`kairos coherence\` also shows the light nodes`],
+    ['signal sites', `${names || 'no full node'}; ${kairos('coherence')} also shows the light nodes`],
     ['rhythm', typeof rhythm === 'number' ? omegaText(rhythm) : 'the one with the most weight'],
   ]
 }

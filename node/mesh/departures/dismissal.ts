@@ -1,5 +1,6 @@
 import { withWeight } from '../../../consensus/chain/sites.ts'
 import type { Member } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { callCell } from '../calls/index.ts'
@@ -30,7 +31,7 @@ export async function letGo(node: NodeContext, { cell, peerId }: Member): Promis
   if (operator === undefined) return
   if (operator.weight > 0 || !membership.verifier.signersOf(cell).includes(peerId))
     throw new CodedError('E_FORBIDDEN', 'only a voting member of an operator without weight may ask for its removal', {
-      hint: 'run the command on a node that `kairos validators` lists for this cell',
+      hint: `run the command on a node that ${kairos('validators')} lists for this cell`,
     })
   const open = findRemoval(chain.state, cell)
   if (open === undefined) await operations.mesh.move({ type: 'operator-remove', cell }, {})

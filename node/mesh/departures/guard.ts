@@ -1,7 +1,15 @@
 // The side of the full node that removes another node, or leaves.
 import { peerIdFromString } from '@libp2p/peer-id'
 import { rosterEntry } from '../../../consensus/cell-state/index.ts'
-import { command, suggest } from '../../../protocols/shared/advice.ts'
+import {
+  command,
+  fromElsewhere,
+  joinAdvice,
+  onNodes,
+  phrase,
+  suggest,
+  toAdvice,
+} from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { printable } from '../../base/cli/text.ts'
@@ -77,8 +85,9 @@ async function ask(node: NodeContext, peerId: string, going: Required<Going>): P
     ifStays.defer(async () => {
       await callNode(node, peerId, stay, {}, { signal: AbortSignal.timeout(DIAL_MS) }).catch(() => undefined)
     })
-    // The command line would put this node's --path into a command between backticks, but these are for that machine.
-    return { losses: losses.map((loss) => ({ ...loss, remedy: loss.remedy.replaceAll('`', '"') })), isRunning: true }
+    const place = onNodes(namesOf(node)(peerId))
+    const told = losses.map((loss) => ({ ...loss, remedy: fromElsewhere(loss.remedy.replaceAll('`', '"'), place) }))
+    return { losses: told, isRunning: true }
   } catch (error) {
     signal.throwIfAborted()
     const isOutdated = codeOf(error) === 'E_MEMBER_OUTDATED'
@@ -108,7 +117,9 @@ function refusalOf(node: NodeContext, peerId: string, losses: readonly Loss[]): 
   const named = losses.slice(0, MAX_NAMED)
   const more = losses.length > named.length ? `; and ${losses.length - named.length} more` : ''
   const message = printable(named.map((loss) => loss.message).join('; ') + more)
-  const remedies = printable([...new Set(named.map(({ remedy }) => remedy))].join('; '))
+  const byText = new Map(named.map(({ remedy }) => toAdvice(remedy)).map((one) => [one.text, one]))
+  const { text, actions } = joinAdvice([...byText.values()], '; ')
+  const remedies = phrase(printable(text), ...actions.map((one) => ({ ...one, isMention: true as const })))
   if (peerId === node.membership.self.peerId)
     return new CodedError(named[0]!.code ?? 'E_MEMBER_ONLY_COPY', message, {
       hint: suggest`${remedies}. To give that data up, run ${command('leave', ['--lost'], { if: 'content-lost' })}`,

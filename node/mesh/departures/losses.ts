@@ -1,5 +1,6 @@
 // Reads what the features declare about a node that goes.
 import type { Role } from '../../../protocols/admission/types.ts'
+import { hintOf } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { Departure, Going, Loss } from '../../base/host/departure.ts'
@@ -30,7 +31,7 @@ export async function askFeatures(
       losses.push(...((await ask(departure)) ?? []))
     } catch (error) {
       signal.throwIfAborted()
-      const remedy = (error instanceof CodedError ? error.hint : undefined) ?? 'try again'
+      const remedy = (error instanceof CodedError ? hintOf(error) : undefined) ?? 'try again'
       losses.push({ message: messageOf(error), remedy, ...(error instanceof CodedError && { code: error.code }) })
     }
   return losses

@@ -1,3 +1,4 @@
+import { toAdvice } from '../../../protocols/shared/advice.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { servePeer } from '../../base/http/peer-route.ts'
@@ -33,7 +34,7 @@ export function create(node: NodeContext): RunningFeature<DepartureGuard> {
         setTimeout(() => void ifStays.disposeAsync(), HOLD_MS).unref()
         return losses
           .slice(0, MAX_LOSSES)
-          .map(({ message, remedy }) => ({ message: shortened(message), remedy: shortened(remedy) }))
+          .map(({ message, remedy }) => ({ message: shortened(message), remedy: shortened(toAdvice(remedy).text) }))
       }),
       servePeer(letOperatorGo, (_call, peer) => letGo(node, peer).then(() => null)),
       servePeer(stay, async (_call, { peerId }) => {

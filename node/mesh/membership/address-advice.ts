@@ -1,4 +1,5 @@
 import { networkInterfaces } from 'node:os'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import type { Config } from '../../base/config/schema.ts'
 import type { Scope } from '../network/index.ts'
 import { advice as adviceOf, good, type Finding } from '../../base/host/findings.ts'
@@ -24,7 +25,7 @@ export function addressAdvice(
 ): AddressAdvice | undefined {
   if (scope === 'internet') return undefined
   const restart = isRunning ? ' and restart the node' : ''
-  const listenEverywhere = `run \`kairos config set network.listen ${SERVER_LISTEN}\`${restart}`
+  const listenEverywhere = `run ${kairos(`config set network.listen ${SERVER_LISTEN}`)}${restart}`
   if (scope === undefined) {
     const message = 'No node can join here, because this node has no address and is connected to no member with one.'
     return { message, remedy: `To accept connections, ${listenEverywhere}.` }
@@ -44,10 +45,10 @@ export function addressAdvice(
     message: `Only nodes ${where} can join here, because ${nobody} known to be reachable from the internet.`,
     remedy:
       `A mesh across the internet needs one reachable node. Let TCP port ${port} through the router or firewall, then run ` +
-      `\`kairos config set network.announce /ip4/PUBLIC_IP/tcp/${port}\`${restart}. ` +
+      `${kairos(`config set network.announce /ip4/PUBLIC_IP/tcp/${port}`)}${restart}. ` +
       'If you cannot open a port, found the mesh on a server with a public address instead.' +
       (isRunning
-        ? ' If the mesh already has a reachable member, check with `kairos peers` that it is running and connected.'
+        ? ` If the mesh already has a reachable member, check with ${kairos('peers')} that it is running and connected.`
         : ''),
   }
 }

@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { fullNodesOf, hasLeftMesh, type PeerNode } from './peers.ts'
 
@@ -58,7 +59,7 @@ export async function askCell<T>(
   const isSilent = failures.every(({ error }) => codeOf(error) === 'E_PEER_UNREACHABLE')
   if (isSilent && cell !== node.membership.self.cell && hasLeftMesh(node, cell))
     throw new CodedError('E_PEER_UNREACHABLE', `the cell ${cell} has left the mesh, or was never admitted`, {
-      hint: '`kairos doctor` says how to go on without it',
+      hint: `${kairos('doctor')} says how to go on without it`,
     })
   throw (
     rules.failure?.(cell, failures) ??
@@ -73,7 +74,7 @@ export function askLast(node: PeerNode, rules: AskRules, cell: string, peerId: s
 }
 
 export function unreachable(message: string): CodedError {
-  return new CodedError('E_PEER_UNREACHABLE', message, { hint: '`kairos peers` shows the connections' })
+  return new CodedError('E_PEER_UNREACHABLE', message, { hint: `${kairos('peers')} shows the connections` })
 }
 
 function historyOf({ network }: PeerNode, rules: AskRules): History {

@@ -9,6 +9,7 @@ import {
   type Genesis,
 } from '../../../protocols/admission/index.ts'
 import { parseCheckpoint, type Checkpoint } from '../../../consensus/light/text.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import { readOptional, writeFileDurable } from '../../base/storage/files.ts'
@@ -48,7 +49,7 @@ export async function requireMembership(paths: Paths): Promise<MembershipFiles> 
   const files = await readMembership(paths)
   if (files !== undefined) return files
   throw new CodedError('E_MEMBERSHIP_MISSING', 'this node belongs to no mesh yet', {
-    hint: 'run `kairos init` to create a mesh, or `kairos join TICKET` to join one; a founder adopts its genesis with `kairos init --genesis FILE`',
+    hint: `run ${kairos('init')} to create a mesh, or ${kairos('join TICKET')} to join one; a founder adopts its genesis with ${kairos('init --genesis FILE')}`,
   })
 }
 

@@ -1,4 +1,5 @@
 import { founderOf, type Certificate, type Genesis } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { foundResolutionName } from './found-resolution.ts'
 import type { ChainView } from './verifier.ts'
@@ -35,7 +36,7 @@ export function requireProofOfFound({ genesis, self, links, state }: FoundHolder
     'E_TICKET_RIGHTS',
     `other cells would refuse the new node, because no founder has certified the right found of ${self.cell}`,
     {
-      hint: `have the operators confirm the right by the motion \`kairos validator move found ${self.peerId}\`, or let a node of a founding cell make this ticket`,
+      hint: `have the operators confirm the right by the motion ${kairos(`validator move found ${self.peerId}`)}, or let a node of a founding cell make this ticket`,
     },
   )
 }

@@ -1,6 +1,7 @@
 import { someOf } from '../../base/cli/text.ts'
 import { warning, type Finding } from '../../base/host/findings.ts'
 import { formatLink, type Label } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { allFeatures } from '../../base/host/catalog.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
@@ -110,7 +111,7 @@ async function inviteWithFolder(
       'E_INVALID_INPUT',
       'a phone can be invited only to a folder, only as a writer or a reader, and without --require-tpm',
       {
-        hint: 'run `kairos invite --folder FOLDER --phone`, with `--as reader` if it must not upload',
+        hint: `run ${kairos('invite --folder FOLDER --phone')}, with \`--as reader\` if it must not upload`,
       },
     )
   if (folder === undefined) {
@@ -122,7 +123,7 @@ async function inviteWithFolder(
   const { self } = node.membership
   if (request.role !== 'light' || (request.uses ?? 1) !== 1 || (request.cell ?? self.cell) !== self.cell)
     throw new CodedError('E_INVALID_INPUT', 'a ticket for a folder admits one light node to this cell', {
-      hint: 'leave out --role, --uses and --cell, or use `kairos folder share` after the node has joined',
+      hint: `leave out --role, --uses and --cell, or use ${kairos('folder share')} after the node has joined`,
     })
   const feature = allFeatures().find((one) => one.inviteToFolder !== undefined)
   if (feature?.roles?.includes(self.role) !== true)

@@ -1,5 +1,6 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import type { Member } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Paths } from '../../base/config/paths.ts'
 import type { Config } from '../../base/config/schema.ts'
@@ -54,7 +55,7 @@ function checkPlace({ node }: Config, self: Member): void {
       'E_CONFIG_INVALID',
       `node.${key} is ${node[key]}, but this node was admitted as ${self[key]}`,
       {
-        hint: `run \`kairos config set node.${key} ${self[key]}\`; to change the ${key}, join with a new ticket`,
+        hint: `run ${kairos(`config set node.${key} ${self[key]}`)}; to change the ${key}, join with a new ticket`,
       },
     )
   }

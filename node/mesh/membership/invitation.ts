@@ -1,4 +1,5 @@
 import { parseTicket } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { shellWord } from '../../base/cli/text.ts'
 
@@ -46,7 +47,7 @@ export function mayNotInvite(name: string): CodedError {
     'E_TICKET_RIGHTS',
     'this node may not invite, because it is not a voter and lacks the right `issue`',
     {
-      hint: `invite from a voter, or have the cell grant the right with \`kairos member grant ${shellWord(name)} issue\``,
+      hint: `invite from a voter, or have the cell grant the right with ${kairos(`member grant ${shellWord(name)} issue`)}`,
     },
   )
 }

@@ -13,6 +13,7 @@ import {
   type Member,
   type Right,
 } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
@@ -115,7 +116,7 @@ function twoVotersAdvice({ cellState }: Inviter, uses: number): Pick<InviteDocum
   const voters = cellState && Math.max(1, seats(cellState.tree).filter(({ sleeps }) => !sleeps).length)
   if (voters === undefined || voters + uses !== 2) return {}
   const message = 'the new node will be the second of two voters, so the cell stops whenever either of them is off'
-  const remedy = 'for a machine that is not always on, use `kairos invite --sleeps`; otherwise plan a third full node'
+  const remedy = `for a machine that is not always on, use ${kairos('invite --sleeps')}; otherwise plan a third full node`
   return { twoVoters: { message, remedy } }
 }
 

@@ -1,4 +1,5 @@
 import { MAX_ALLOW_BYTES, type Member, type Role } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { declaredLimits } from '../../base/host/catalog.ts'
 import { LIGHT_RIGHTS, holds, requireRight } from '../../base/host/member-limit.ts'
 import type { Authorizer } from '../../base/http/dispatcher.ts'
@@ -29,7 +30,7 @@ export function parseLimit(role: Role, words: readonly string[] = [role === 'lig
     if (known.onlyForTokens?.test(prefix) === true)
       throw invalid(
         `other nodes cannot enforce the right ${action}:${prefix}`,
-        'give it to a token, with `kairos token create`',
+        `give it to a token, with ${kairos('token create')}`,
       )
   }
   // A right for one folder stays beside the right for all, because it tells the cell which folder the node was invited to.

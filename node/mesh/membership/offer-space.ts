@@ -1,5 +1,6 @@
 // Whoever invites an operator or joins as one offers the others a modest space. The optional feature `hosting` serves the route.
 import { z } from 'zod'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { humanSize } from '../../base/cli/text.ts'
@@ -17,7 +18,7 @@ export const offerSpace = defineRoute({
 })
 
 export function offerText(spaceBytes: number): string {
-  return `Each other operator may keep copies of up to ${humanSize(spaceBytes)} here; \`kairos host rm mesh\` ends this offer.`
+  return `Each other operator may keep copies of up to ${humanSize(spaceBytes)} here; ${kairos('host rm mesh')} ends this offer.`
 }
 
 /**

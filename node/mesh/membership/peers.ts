@@ -1,5 +1,6 @@
 import type { PeerId } from '@libp2p/interface'
 import { isPending } from '../../../consensus/chain/governance.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { peerOf } from '../../../protocols/shared/peer-of-key.ts'
 import { shuffled } from '../../../protocols/shared/shuffled.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -61,7 +62,7 @@ export function requireOtherCell(node: NodeContext, cell: string): void {
   throw new CodedError('E_HOST_UNKNOWN', cell === own ? `${cell} is this cell` : `the mesh has no cell ${cell}`, {
     hint:
       others.length === 0
-        ? 'invite another operator with `kairos invite --operator NAME`'
+        ? `invite another operator with ${kairos('invite --operator NAME')}`
         : `the other cells are ${others.slice(0, 16).join(', ')}`,
   })
 }

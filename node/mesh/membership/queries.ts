@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { MEMBERS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 import { EVERYBODY, NOBODY } from '../../base/host/member-limit.ts'
 
@@ -7,7 +8,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     // A node needs this to check the certificates of its peers.
     need: EVERYBODY,
     maxRows: 1000,
-    rest: '`kairos member ls --json` there shows `mayInvite` of all members',
+    rest: `${kairos('member ls --json')} there shows \`mayInvite\` of all members`,
     columns: [['GRANTED THE RIGHT ISSUE', 0, (issuer) => issuer.at('peerId').text()]],
   },
   roster: {

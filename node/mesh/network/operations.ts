@@ -1,5 +1,6 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import type { PeerId } from '@libp2p/interface'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { errorDocument } from '../../base/host/errors.ts'
 import type { Parts } from '../../base/host/node-context.ts'
@@ -51,7 +52,7 @@ export function peerIdOf(text: string): PeerId {
     return peerIdFromString(text)
   } catch (cause) {
     throw new CodedError('E_PEER_ID_INVALID', `${text} is neither the name of a known node nor a peer id`, {
-      hint: '`kairos peers` lists them',
+      hint: `${kairos('peers')} lists them`,
       cause,
     })
   }

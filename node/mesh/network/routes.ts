@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { MIN_RATE_BYTES, rateHours } from '../../base/config/sections-node.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, nothing, peer } from '../../base/http/shapes.ts'
@@ -82,7 +83,7 @@ export const changeLimits = defineRoute({
   method: 'POST',
   path: '/api/v1/peers/limits',
   policy: 'admin',
-  summary: 'Changes the limits on uploads and downloads until the node stops. `kairos config set` stores them too.',
+  summary: `Changes the limits on uploads and downloads until the node stops. ${kairos('config set')} stores them too.`,
   params: z.strictObject({
     upload_rate_bytes: rate,
     download_rate_bytes: rate,

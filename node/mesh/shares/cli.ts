@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { defaultVerb, examples, longFlag, type Register } from '../../base/cli/program.ts'
@@ -47,7 +48,7 @@ export const register: Register = (program, io) => {
       'after a restore or a recovery, confirm the nodes, public pins and shares that `share ls` shows as unconfirmed',
     examples: ['kairos share confirm', 'kairos share confirm node laptop'],
     warning: () =>
-      'This also brings back any access that you took away in the time that the cell has lost. `kairos share ls` lists it.',
+      `This also brings back any access that you took away in the time that the cell has lost. ${kairos('share ls')} lists it.`,
     text: ({ confirmed }) =>
       confirmed.map((one) => `Confirmed: ${one.kind} ${nameOf(one)}`).join('\n') || 'Nothing is unconfirmed.',
   })
@@ -58,7 +59,7 @@ export const register: Register = (program, io) => {
     warning: () => 'Other operators will be able to read and keep everything that this cell stores.',
     text: ({ audience }) =>
       audience.length === 0
-        ? 'The cell shares only what `kairos share ls` lists.'
-        : `The cell shares all its data with ${audience.join(', ')}, until you run \`kairos share rm all\`.`,
+        ? `The cell shares only what ${kairos('share ls')} lists.`
+        : `The cell shares all its data with ${audience.join(', ')}, until you run ${kairos('share rm all')}.`,
   })
 }

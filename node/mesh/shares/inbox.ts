@@ -1,6 +1,6 @@
 // The reader's side of "Shared with you". This node remembers each share, so that it announces a new one only once.
 import { z } from 'zod'
-import { command, formatCommand, type Command } from '../../../protocols/shared/advice.ts'
+import { command, formatCommand, kairos, type Command } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
@@ -73,7 +73,7 @@ export class Inbox {
       const shown = known.flatMap((one) => one.shown ?? [])
       return shown.length > 0 && verifier.isOperator(cell) ? `${cell} now shares ${someOf(shown)}` : []
     })
-    const text = `${printable(someOf(news))}; \`kairos share ls\` lists what is shared with you`
+    const text = `${printable(someOf(news))}; ${kairos('share ls')} lists what is shared with you`
     return news.length === 0 ? [] : [{ label: 'new', text }]
   }
 
@@ -118,6 +118,6 @@ function rowOf(cell: string, { kind, name, label, isWritable }: Offer): Received
     folder: command('folder join', [name.slice(0, 12), 'DIRECTORY', '--cell', cell]),
   }
   const reading = Object.hasOwn(readers, kind) ? readers[kind]! : null
-  const read = reading && formatCommand(reading).slice(1, -1)
+  const read = reading && formatCommand(reading, '')
   return { cell, kind, name, label: label ?? null, read, reading, ...(isWritable && { isWritable }) }
 }

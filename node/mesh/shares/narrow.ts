@@ -1,5 +1,5 @@
 import { requestOf } from '../../../consensus/cell-state/index.ts'
-import { command, formatCommand, type Command } from '../../../protocols/shared/advice.ts'
+import { command, suggest, type Command } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { includesCell, MESH, type Shared } from '../../base/host/audience.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -21,6 +21,30 @@ export function endingFor({ kind, name, end }: Shared, cells: readonly string[])
   return end === undefined ? command('share rm', [...subject, '--from', cells.join(',')]) : null
 }
 
+function otherCells(node: NodeContext): string[] {
+  const { self, former } = node.membership
+  return knownCells(node).filter((cell) => cell !== self.cell && !former.has(cell))
+}
+
+const isIn = ({ audience }: Shared, cell: string, cells: readonly string[]): boolean =>
+  audience.includes(cell) || (cells.includes(cell) && includesCell(audience, cell))
+
+/** @throws {CodedError} E_SHARE_UNKNOWN unless each cell of `from` is in the audience of one of the shares */
+export function requireInAudience(node: NodeContext, meant: Shared[], what: string, from: readonly string[]): void {
+  const cells = otherCells(node)
+  const stranger = from.find((cell) => cell === MESH[0] || !meant.some((one) => isIn(one, cell, cells)))
+  if (stranger === undefined) return
+  throw new CodedError('E_SHARE_UNKNOWN', `found no cell ${stranger} in the audience of ${what}`, {
+    hint: `give the names of cells; it is shared with ${meant.flatMap(({ audience }) => audience).join(', ')}`,
+  })
+}
+
+/** Returns the shares whose audience has one of these cells. */
+export function sharedWith(node: NodeContext, all: Shared[], from: readonly string[]): Shared[] {
+  const cells = otherCells(node)
+  return all.filter((one) => from.some((cell) => isIn(one, cell, cells)))
+}
+
 /**
  * Takes cells out of the audiences of some shares. An audience of `mesh` becomes the other cells that there are now.
  *
@@ -33,17 +57,10 @@ export async function narrow(
   { meant, all, what, from }: { meant: Shared[]; all: Shared[]; what: string; from: readonly string[] },
   signal: AbortSignal,
 ): Promise<Shared[]> {
-  const { self, former } = node.membership
-  const cells = knownCells(node).filter((cell) => cell !== self.cell && !former.has(cell))
-  const isIn = ({ audience }: Shared, cell: string): boolean =>
-    audience.includes(cell) || (cells.includes(cell) && includesCell(audience, cell))
-  const stranger = from.find((cell) => cell === MESH[0] || !meant.some((one) => isIn(one, cell)))
-  if (stranger !== undefined)
-    throw new CodedError('E_SHARE_UNKNOWN', `found no cell ${stranger} in the audience of ${what}`, {
-      hint: `give the names of cells; it is shared with ${meant.flatMap(({ audience }) => audience).join(', ')}`,
-    })
+  requireInAudience(node, meant, what, from)
+  const cells = otherCells(node)
   const others = cells.filter((cell) => !from.includes(cell))
-  const isAffected = (one: Shared): boolean => from.some((cell) => isIn(one, cell))
+  const isAffected = (one: Shared): boolean => from.some((cell) => isIn(one, cell, cells))
   const ended = meant.filter((one) => one.end === undefined && isAffected(one))
   if (others.length > MAX_CELLS && ended.some(({ audience }) => audience.includes(MESH[0]!)))
     throw new CodedError('E_INVALID_INPUT', `${what} is shared with the whole mesh, which has too many cells to list`, {
@@ -58,9 +75,10 @@ export async function narrow(
     ['pin', 'name', 'signal', 'space'].includes(meant[0]!.kind) &&
     (one.kind === ALL.kind || one.name === meant[0]!.name)
   const left = all.find((one) => (meant.includes(one) || coversIt(one)) && !ended.includes(one) && isAffected(one))
-  if (left === undefined) return ended.map((one) => ({ ...one, audience: from.filter((cell) => isIn(one, cell)) }))
+  if (left === undefined)
+    return ended.map((one) => ({ ...one, audience: from.filter((cell) => isIn(one, cell, cells)) }))
   const end = left.end === undefined ? endingFor(left, from) : left.end
   throw new CodedError('E_INVALID_INPUT', `the cell still shares ${what} with ${left.audience.join(', ')}`, {
-    hint: end === null ? 'this share cannot be ended' : `run ${formatCommand(end)}`,
+    hint: end === null ? 'this share cannot be ended' : suggest`run ${end}`,
   })
 }

@@ -1,5 +1,5 @@
 import { isUnconfirmed, OTHER_CELLS, type Opening } from '../../../consensus/cell-state/index.ts'
-import { command, formatCommand, suggest } from '../../../protocols/shared/advice.ts'
+import { command, formatCommand, kairos, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { TokenBuckets } from '../../../protocols/shared/token-bucket.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
@@ -15,7 +15,7 @@ import { listAllOpenings } from '../cell/index.ts'
 import { recordShare } from './any-role.ts'
 import { ALL, audienceOf, sharesOfKind } from './commands.ts'
 import { Inbox } from './inbox.ts'
-import { endingFor, narrow } from './narrow.ts'
+import { endingFor, narrow, requireInAudience, sharedWith } from './narrow.ts'
 import { offersTo, tellPartners } from './offers.ts'
 import { listOffers, readAudiences, setAudience, tellOffers } from './peer-routes.ts'
 import type { Received } from './received.ts'
@@ -123,7 +123,7 @@ async function confirm(node: NodeContext, { kind, name }: ParamsOf<typeof confir
   )
   if (meant.length === 0 && kind !== undefined)
     throw new CodedError('E_SHARE_UNKNOWN', `no ${kind} ${name === undefined ? '' : `called ${name} `}is unconfirmed`, {
-      hint: 'give the kind and the name as `kairos share ls` shows them',
+      hint: `give the kind and the name as ${kairos('share ls')} shows them`,
     })
   // A node that the state does not know chooses its own name, and could take that of another.
   if (meant.length > 1 && name !== undefined)
@@ -169,7 +169,7 @@ function rowOf({ kind, name, label, audience, end, isUnconfirmed: waits }: Liste
     name,
     label: label || null,
     audience: [...audience],
-    end: ending && formatCommand(ending).slice(1, -1),
+    end: ending && formatCommand(ending, ''),
     ending,
     ...(waits && { isUnconfirmed: waits }),
   }
@@ -185,10 +185,14 @@ async function end(
   const what = name === ALL.name ? kind : `the ${kind} ${name}`
   if (meant.length === 0) {
     const named = all.filter((one) => [one.name, one.label].includes(name === ALL.name ? kind : name))
-    const near = named.find((one) => one.end === undefined) ?? named[0]
-    const instead = near && rowOf(from === undefined ? near : { ...near, end: endingFor(near, from) }).end
+    if (from !== undefined && named.length > 0) requireInAudience(node, named, name === ALL.name ? kind : name, from)
+    const fitting = from === undefined ? named : sharedWith(node, named, from)
+    const near = fitting.find((one) => one.end === undefined) ?? fitting[0]
+    const instead = near && rowOf(from === undefined ? near : { ...near, end: endingFor(near, from) }).ending
     throw new CodedError('E_SHARE_UNKNOWN', `found no share to end for ${what}`, {
-      hint: instead ? `did you mean \`${instead}\`?` : 'give the kind and the name as `kairos share ls` shows them',
+      hint: instead
+        ? suggest`did you mean ${{ ...instead, isMention: true }}?`
+        : `give the kind and the name as ${kairos('share ls')} shows them`,
     })
   }
   if (from !== undefined) return narrow(node, { meant, all, what, from }, signal)
@@ -197,6 +201,6 @@ async function end(
   const left = meant.find((one) => one.end !== undefined)
   if (left === undefined) return ended
   throw new CodedError('E_INVALID_INPUT', `the cell still shares ${what} with ${left.audience.join(', ')}`, {
-    hint: left.end === null ? 'this share cannot be ended' : `run ${formatCommand(left.end!)}`,
+    hint: left.end === null ? 'this share cannot be ended' : suggest`run ${left.end!}`,
   })
 }

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { stat } from 'node:fs/promises'
 import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { nodeWordPairs, readBounded, trustFlags, type NodeWord, type TrustFlags } from '../chain/index.ts'
 import { createClient } from '../../base/cli/client.ts'
@@ -44,7 +45,7 @@ export function registerStamps(time: Command, io: Io): void {
     const sha256 = await hashOf(io, file)
     const proof = await readBounded(
       given ?? `${file}${EXTENSION}`,
-      'give a proof that `kairos time stamp` wrote',
+      `give a proof that ${kairos('time stamp')} wrote`,
       io.signal,
     )
     const { verifyTrusting } = await import('../chain/index.ts')

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable, table } from '../../base/cli/text.ts'
@@ -7,8 +8,8 @@ import { spanText, aheadOrBehind, msText } from '../time/index.ts'
 
 const STATE_NOTES = {
   'in step': [],
-  listening: ['This node is not in step with the mesh yet; see `kairos time sources`.'],
-  holdover: ['Too few validators answer, so the bound is growing; see `kairos time sources`.'],
+  listening: [`This node is not in step with the mesh yet; see ${kairos('time sources')}.`],
+  holdover: [`Too few validators answer, so the bound is growing; see ${kairos('time sources')}.`],
 }
 
 export const register: Register = (program, io) => {
@@ -42,8 +43,8 @@ export const register: Register = (program, io) => {
 function statusText({ time, state, boundMs, utcBoundMs, hostAheadMs, jumpMs, behindMs }: TimeDocument): string {
   const bound = boundMs === null ? '(no bound)' : `± ${msText(boundMs)}`
   const utc = utcBoundMs === null ? 'UTC not vouched for' : `UTC ± ${msText(utcBoundMs)}`
-  const jump = `This machine’s clock has jumped ${spanText(jumpMs)} ahead. If it is right, run \`kairos time trust\`.`
-  const back = `This machine’s clock has gone back ${spanText(behindMs)}. Set it, or run \`kairos time reset\` if it is right.`
+  const jump = `This machine’s clock has jumped ${spanText(jumpMs)} ahead. If it is right, run ${kairos('time trust')}.`
+  const back = `This machine’s clock has gone back ${spanText(behindMs)}. Set it, or run ${kairos('time reset')} if it is right.`
   const first = `${time} ${bound}; ${utc}; this machine is ${aheadOrBehind(hostAheadMs)}`
   return [first, ...STATE_NOTES[state], ...(jumpMs > 0 ? [jump] : behindMs > 0 ? [back] : [])].join('\n')
 }

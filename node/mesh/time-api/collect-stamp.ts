@@ -1,6 +1,7 @@
 import { totalPower } from '../../../consensus/chain/validators.ts'
 import { decodeExport } from '../../../consensus/light/file.ts'
 import { readSet } from '../../../consensus/light/wire.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
@@ -51,8 +52,7 @@ export async function collectStamp(
 /** @param missing - the peer ids of the validators that did not sign */
 export function tooFewSigned({ membership }: NodeContext, percent: number, missing: string[]): CodedError {
   const namesOf = (peerIds: string[]): string => peerIds.map((id) => membership.member(id)?.name || id).join(', ')
-  const hint =
-    '`kairos time sources` shows which validators are silent or still listening; one whose clock is unconfirmed signs nothing'
+  const hint = `${kairos('time sources')} shows which validators are silent or still listening; one whose clock is unconfirmed signs nothing`
   const message = `only ${percent} % of the voting power signed, and a stamp needs more than two thirds`
   return new CodedError('E_STAMP_QUORUM', `${message}; missing: ${namesOf(missing)}`, { hint })
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { BYTES_TYPE, defineRoute } from '../../base/http/route.ts'
 import { isoTime, nothing } from '../../base/http/shapes.ts'
 
@@ -72,7 +73,7 @@ export const stampTime = defineRoute({
   resources: () => [],
   takesNoPrefix: true,
   subject: ['sha256'],
-  summary: 'Has the validators sign a hash with the time, and returns a proof for `kairos time verify`.',
+  summary: `Has the validators sign a hash with the time, and returns a proof for ${kairos('time verify')}.`,
   params: z.strictObject({
     sha256: z
       .string()

@@ -3,6 +3,7 @@ import { isOneHonest, isQuorum, powerOf, totalPower } from '../../../consensus/c
 import { equalBytes } from '../../../consensus/light/bytes.ts'
 import { cidText, MAX_EXPORT_BYTES, verifyExport } from '../../../consensus/light/index.ts'
 import { readSet } from '../../../consensus/light/wire.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { defineCodec } from '../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { bytes } from '../../../protocols/shared/fields.ts'
@@ -115,7 +116,7 @@ export function decodeStamp(file: Uint8Array): ReturnType<typeof stampFile.decod
     return stampFile.decode(file)
   } catch (cause) {
     throw new CodedError('E_STAMP_FILE', 'the proof is not a time stamp, or it is damaged', {
-      hint: 'name the stamped file first, and then the proof that `kairos time stamp` wrote',
+      hint: `name the stamped file first, and then the proof that ${kairos('time stamp')} wrote`,
       cause,
     })
   }

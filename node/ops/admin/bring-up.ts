@@ -1,6 +1,7 @@
 // The second half of `kairos up`: it starts the node of a directory, unless that runs, and waits for it.
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
@@ -47,7 +48,7 @@ export async function refuseSecondNode({ paths, service }: Place): Promise<void>
   const unit = (await listMachineUnits(service.env)).find(({ root }) => root !== undefined && root !== paths.root)
   if (unit !== undefined)
     throw new CodedError('E_SERVICE', `this machine already has a node in ${unit.root}, which ${unit.name} runs`, {
-      hint: `run \`kairos --path ${shellWord(unit.root!)} up\`; for a second node, name another directory`,
+      hint: `run ${kairos(`--path ${shellWord(unit.root!)} up`)}; for a second node, name another directory`,
     })
 }
 
@@ -77,7 +78,7 @@ async function findRunning(place: Place, unit: string | undefined): Promise<Star
   if (isService) return { ...found, runs: 'service', log: manager.log, advice: await adviseOn(place) }
   if (isKept) return { ...found, runs: 'background', log: paths.log }
   if (unit !== undefined && (await isUnitActive(place, unit))) return { ...found, runs: 'service', log: logOf(unit) }
-  const advice = ['To run it as a service, run `kairos stop` and then `kairos up`.']
+  const advice = [`To run it as a service, run ${kairos('stop')} and then ${kairos('up')}.`]
   return { ...found, runs: 'elsewhere', log: null, advice }
 }
 
@@ -111,7 +112,7 @@ async function startService(io: Io, place: Place): Promise<Launch> {
   const unseen = Object.keys(sources).filter((key) => sources[key] === 'variable')
   if (unseen.length > 0)
     advice.push(
-      `A service does not see your environment variables, so set this with \`kairos config set\`: ${unseen.join(', ')}.`,
+      `A service does not see your environment variables, so set this with ${kairos('config set')}: ${unseen.join(', ')}.`,
     )
   const hasEnded = async () => (await manager.isActive?.()) === false
   return { runs: 'service', wasRunning: false, log: manager.log, advice, hasEnded }
@@ -162,7 +163,7 @@ async function awaitApi(io: Io, place: Place, running: Running, hasEnded: () => 
       if (isOver) return false
       if (late.aborted)
         throw new CodedError('E_SERVICE', `the node has not started within ${LONGEST_START_S} s, and keeps trying`, {
-          hint: `read its log${running.log === null ? '' : ` (${running.log})`}, or end it with \`kairos stop\``,
+          hint: `read its log${running.log === null ? '' : ` (${running.log})`}, or end it with ${kairos('stop')}`,
         })
       await sleep(POLL_MS, io.signal)
     }

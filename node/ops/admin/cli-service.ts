@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Command } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
@@ -49,7 +50,7 @@ function keepVerb(group: Command, io: Io): void {
     .command('keep', { hidden: true })
     .description('run the node and restart it after a failure; launchd and the Task Scheduler call this')
     .option('--background', 'do so in a new process without a window')
-    .option('--no-service', 'do so without an installed service, as `kairos up --no-service` does')
+    .option('--no-service', `do so without an installed service, as ${kairos('up --no-service')} does`)
     .action(async ({ background, service: isService }: { background?: true; service: boolean }) => {
       const { paths, service, manager } = placeOf(io)
       if (background) return void (await keepInBackground(service))
@@ -71,10 +72,13 @@ async function install(io: Io, place: Place, shouldStart: boolean): Promise<void
   if (!existsSync(paths.genesis))
     advise(
       io,
-      'There is no node yet. Run `kairos up` or `kairos up TICKET`. If the node lies on a drive, mount it and run `kairos service install` again.',
+      `There is no node yet. Run ${kairos('up')} or ${kairos('up TICKET')}. If the node lies on a drive, mount it and run ${kairos('service install')} again.`,
     )
   else if ((await lockHolder(paths.lock)) !== undefined)
-    advise(io, 'The node runs already. To restart it as this service, run `kairos stop` and `kairos service install`.')
+    advise(
+      io,
+      `The node runs already. To restart it as this service, run ${kairos('stop')} and ${kairos('service install')}.`,
+    )
   else if (shouldStart) {
     await manager.start()
     // A client reads the node's address and token only once, and the node has not written them yet.
@@ -120,7 +124,7 @@ async function remove(io: Io, { paths, service, manager }: Place): Promise<void>
   if (removed) await io.waitFor('the node to stop', stopSupervisor(paths.root, io.signal))
   if (removed) await rm(sparesOf(service), { recursive: true, force: true, maxRetries: 5 })
   if ((await lockHolder(paths.lock)) !== undefined)
-    advise(io, 'A node that the service did not start still runs; `kairos stop` stops it.')
+    advise(io, `A node that the service did not start still runs; ${kairos('stop')} stops it.`)
   await io.document({ removed }, () => (removed ? 'the service is removed' : 'no service is installed'))
 }
 

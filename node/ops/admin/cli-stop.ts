@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import { awaitStop } from '../../base/cli/await-stop.ts'
 import { stopNode } from './routes.ts'
@@ -38,6 +39,6 @@ async function stopHere(io: Io): Promise<void> {
   if (await isInstalled(place))
     advise(
       io,
-      'The service stays installed, and starts the node at the next boot or login. `kairos service rm` removes it.',
+      `The service stays installed, and starts the node at the next boot or login. ${kairos('service rm')} removes it.`,
     )
 }

@@ -1,4 +1,5 @@
 import type { Command, Option } from 'commander'
+import { elsewhere, kairos, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { forThisNode, programOfThisNode, type Io } from '../../base/cli/io.ts'
@@ -18,8 +19,8 @@ export const register: Register = async (program, io) => {
   const command = program
     .command('up')
     .description('create a mesh or join one, start the node as a service, and wait until it is ready')
-    .argument('[ticket...]', 'a ticket or link from `kairos invite`; without one, a new node creates a mesh')
-    .option('--no-service', 'run the node in the background until `kairos stop` or the next boot')
+    .argument('[ticket...]', `a ticket or link from ${kairos('invite')}; without one, a new node creates a mesh`)
+    .option('--no-service', `run the node in the background until ${kairos('stop')} or the next boot`)
   const { ofInit, ofJoin } = await setUpOptions(io)
   const options = [...ofJoin, ...ofInit.filter((option) => !isAmong(option, ofJoin))]
   for (const option of options) command.addOption(option)
@@ -50,9 +51,9 @@ function requireFitting(typed: readonly Option[], allowed: readonly Option[], ha
   if (flag === undefined) return
   throw hasTicket
     ? new CodedError('E_USAGE', `${flag} applies only to a new mesh, but a ticket joins an existing one`, {
-        hint: 'leave out the flag; `kairos invite` chooses the role and the cell of a new node',
+        hint: suggest`leave out the flag; ${elsewhere('invite')} chooses the role and the cell of a new node`,
       })
-    : new CodedError('E_USAGE', `${flag} needs a ticket`, { hint: 'run `kairos up TICKET`' })
+    : new CodedError('E_USAGE', `${flag} needs a ticket`, { hint: `run ${kairos('up TICKET')}` })
 }
 
 async function up(io: Io, ticket: string | undefined, flags: Flags, typed: Option[]): Promise<void> {
@@ -96,7 +97,7 @@ function wasRemoved(root: string): CodedError {
     'E_ALREADY_MEMBER',
     'this machine’s node was removed from the mesh, and a ticket cannot bring it back',
     {
-      hint: `run \`kairos stop\`, move ${shellWord(root)} away, and repeat this command; the ticket has not been used`,
+      hint: `run ${kairos('stop')}, move ${shellWord(root)} away, and repeat this command; the ticket has not been used`,
     },
   )
 }

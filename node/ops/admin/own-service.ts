@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { findMachineUnit, type Place } from '../../base/cli/service-place.ts'
@@ -30,7 +31,7 @@ export async function define(place: Place): Promise<void> {
   const rival = await findRival(place)
   if (rival !== undefined)
     throw new CodedError('E_SERVICE', `no service is installed, because ${rival}`, {
-      hint: 'a node can have only one service, either its owner’s or the machine’s; `kairos up` starts the node',
+      hint: `a node can have only one service, either its owner’s or the machine’s; ${kairos('up')} starts the node`,
     })
   const odd = [...service.command, ...Object.values(service.variables)].find((word) => /\p{Cc}/u.test(word))
   if (odd !== undefined)

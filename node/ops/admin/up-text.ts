@@ -1,4 +1,5 @@
 import type { Role } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import type { Finding } from '../../base/host/findings.ts'
 import type { Scope } from '../../mesh/network/index.ts'
 import { describeWaiting } from '../status/index.ts'
@@ -25,8 +26,8 @@ export interface UpDocument extends Running {
 
 const RUNS: Readonly<Record<Running['runs'], string>> = {
   service: 'as a service',
-  background: 'in the background, until `kairos stop` or the next boot',
-  elsewhere: 'in a process that `kairos up` did not start',
+  background: `in the background, until ${kairos('stop')} or the next boot`,
+  elsewhere: `in a process that ${kairos('up')} did not start`,
 }
 
 const REACH: Readonly<Record<Scope, string>> = {
@@ -53,7 +54,7 @@ export function describeUp(document: UpDocument, advice: readonly string[], prog
       `The cell ${document.cell} has left the mesh "${meshName}", so ${name} has only what this cell stores.`,
       runsHow,
       ...advice,
-      'Copy what you need, and then run `kairos stop`. `kairos doctor` says how to return.',
+      `Copy what you need, and then run ${kairos('stop')}. ${kairos('doctor')} says how to return.`,
     ]
   const isReachNews = outcome === 'created' || (outcome === 'existing' && role === 'full')
   return [

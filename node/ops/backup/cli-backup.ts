@@ -1,4 +1,5 @@
 import { Option, type Command } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
@@ -17,7 +18,7 @@ export const register: Register = (program, io) => {
     .option('--stale', 'use this node’s own copy of the state, without a quorum')
     .action(async ({ output, ...flags }: BackupFlags & { output?: string }) => {
       if (output === undefined)
-        throw new CodedError('E_USAGE', 'the backup needs an output file', { hint: 'kairos backup -o FILE' })
+        throw new CodedError('E_USAGE', 'the backup needs an output file', { hint: kairos('backup -o FILE', '') })
       await (await import('./download.ts')).download(io, output, flags)
     })
   examples(command, 'kairos backup -o one.backup', 'kairos backup verify one.backup')

@@ -1,4 +1,5 @@
 import { Option } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import type { RestoreFlags } from './run-restore.ts'
 
@@ -6,8 +7,8 @@ export const register: Register = (program, io) => {
   const command = program
     .command('restore')
     .description('restore a node from a backup; the node starts a new generation of its cell, as the only voter')
-    .argument('<file>', 'a file from `kairos backup`, or - for standard input')
-    .option('--key <file>', 'a file from `kairos key export`, for a backup without the key')
+    .argument('<file>', `a file from ${kairos('backup')}, or - for standard input`)
+    .option('--key <file>', `a file from ${kairos('key export')}, for a backup without the key`)
     .addOption(new Option('--key-only', 'restore only a lost node key and change nothing else').conflicts('key'))
     .addOption(
       new Option('--try', 'try the backup out in an empty directory, as a new mesh that reaches nobody').conflicts([

@@ -1,11 +1,12 @@
 import { Option, type Command } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { pcrsOption, tpmOption } from '../../base/tpm/options.ts'
 import type { SealFlags, UnsealFlags } from './run-seal.ts'
 
-const BACKUP = 'a file from `kairos key export` or `kairos backup --secrets`, or - for standard input'
+const BACKUP = `a file from ${kairos('key export')} or ${kairos('backup --secrets')}, or - for standard input`
 const FORCE = 'accept a node directory that was restored from an older copy'
 
 export const register: Register = (key, io) => {
@@ -42,7 +43,7 @@ function registerSeal(key: Command, io: Io): void {
           'E_USAGE',
           'a key can be sealed only after a backup, because the node would be lost if the seal failed to open',
           {
-            hint: 'run `kairos key export -o FILE` with a file on another disk, and add --backup FILE',
+            hint: `run ${kairos('key export -o FILE')} with a file on another disk, and add --backup FILE`,
           },
         )
       await (await import('./run-seal.ts')).runSeal(io, { ...flags, backup })

@@ -1,4 +1,5 @@
 import { isScalar, isSeq, parseDocument, stringify, visit, type Document } from 'yaml'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { WRAPPER } from '../../base/config/source-file.ts'
 import { mayHoldSecret } from '../../base/http/redact.ts'
@@ -39,6 +40,6 @@ function parse(bytes: Uint8Array, file: string): Document {
   const document = parseDocument(textOf(bytes, file, 'E_CONFIG_INVALID'))
   if (document.errors.length === 0) return document
   throw new CodedError('E_CONFIG_INVALID', `${file} is not valid YAML`, {
-    hint: '`kairos config validate` shows where',
+    hint: `${kairos('config validate')} shows where`,
   })
 }

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { createGenesis, foundingReference, meshIdOf, type Genesis } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Config } from '../../base/config/schema.ts'
 import type { Paths } from '../../base/config/paths.ts'
@@ -91,11 +92,11 @@ export async function identityOfTrial(backup: Verified, paths: Paths): Promise<I
 export async function lostKeyOf(backup: Verified, paths: Paths, config: Config): Promise<string> {
   if ((await unlessUnreadable(sealOf(paths.key))) !== undefined)
     throw new CodedError('E_KEY_EXISTS', `${paths.key} is sealed, and a key is never replaced`, {
-      hint: 'if the seal does not open, run `kairos key unseal --backup FILE`',
+      hint: `if the seal does not open, run ${kairos('key unseal --backup FILE')}`,
     })
   if ((await unlessUnreadable(peerIdOfKey(paths.key))) !== undefined)
     throw new CodedError('E_KEY_EXISTS', `${paths.key} is intact, and a key is never replaced`, {
-      hint: 'start the node with `kairos run`',
+      hint: `start the node with ${kairos('run')}`,
     })
   if (backup.files.key === undefined) throw keyNeeded(paths)
   const genesis = (await readMembership(paths))?.genesis

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { humanSize, list, printable } from '../../base/cli/text.ts'
@@ -25,7 +26,7 @@ export function backupText({ header, summary, files }: Contents): string {
 }
 
 export function keyText(key: string | undefined): string {
-  if (key === undefined) return 'not included, so a restore needs it from `kairos key export`'
+  if (key === undefined) return `not included, so a restore needs it from ${kairos('key export')}`
   return isSealed(key)
     ? 'included, sealed with its passphrase'
     : 'included: anyone who reads the file can act as this node'
@@ -38,7 +39,7 @@ export function reportIncomplete(io: Io, { summary: { incompletePins, incomplete
   const pins = printable(incomplete.join(', '))
   io.stderr.write(`warning: the backup lacks content of these pins, because no holder had all of it: ${pins}${more}\n`)
   io.stderr.write(
-    '  `kairos pin status CID` says what is missing; if it is gone for good, run `kairos pin rm CID --all-claims`\n',
+    `  ${kairos('pin status CID')} says what is missing; if it is gone for good, run ${kairos('pin rm CID --all-claims')}\n`,
   )
   io.exitCode = EXIT.unhealthy
 }

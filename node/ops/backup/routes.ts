@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { defineRoute } from '../../base/http/route.ts'
 
 const lastBackup = z.strictObject({
@@ -13,8 +14,7 @@ export const makeBackup = defineRoute({
   path: '/api/v1/backup',
   policy: 'admin',
   waitsFor: 'the node to write its backup',
-  summary:
-    'Streams a backup without the key of the node, which the API never serves; `kairos backup` adds it from the disk.',
+  summary: `Streams a backup without the key of the node, which the API never serves; ${kairos('backup')} adds it from the disk.`,
   params: z.strictObject({
     content: z.boolean().default(true).describe('Include the content of all pins'),
     stores: z.boolean().default(true).describe('Include what features keep on this node, which may be secret'),
@@ -27,7 +27,7 @@ export const noteBackup = defineRoute({
   method: 'POST',
   path: '/api/v1/backup/stored',
   policy: 'admin',
-  summary: 'Notes that a backup has been stored, for `kairos doctor` and the metrics, which count only a whole one.',
+  summary: `Notes that a backup has been stored, for ${kairos('doctor')} and the metrics, which count only a whole one.`,
   params: lastBackup,
   answers: { document: lastBackup },
 })

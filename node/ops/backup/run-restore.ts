@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { confirm } from '../../base/cli/confirm.ts'
@@ -80,7 +81,7 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, request: Requ
   if (flags.keyOnly === true) {
     await writeFileDurable(paths.key, await lostKeyOf(backup, paths, config))
     await io.document({ peerId: backup.header.peerId, key: paths.key }, () => `restored ${paths.key}`)
-    return advise(io, 'next: kairos up, or kairos run in this terminal')
+    return advise(io, `next: ${kairos('up', '')}, or ${kairos('run', '')} in this terminal`)
   }
   const identity = await (flags.try ? identityOfTrial(backup, paths) : identityFor(backup, paths, config, flags.key))
   // Whoever has deleted the blocks and restores a backup has asked for new ones.
@@ -119,7 +120,12 @@ async function restoreAt(io: Io, { paths: given, env }: Workplace, request: Requ
   )
   for (const note of notesOn(backup, identity, await loadRescue())) advise(io, note)
   for (const fault of await faultsOfConfig({ paths, env })) io.stderr.write(`warning: ${fault}\n`)
-  advise(io, flags.try ? 'next: kairos run in this terminal' : 'next: kairos up, or kairos run in this terminal')
+  advise(
+    io,
+    flags.try
+      ? `next: ${kairos('run', '')} in this terminal`
+      : `next: ${kairos('up', '')}, or ${kairos('run', '')} in this terminal`,
+  )
   reportIncomplete(io, backup)
   const seal = await sealOf(paths.key)
   if (seal?.with === 'tpm') await (await import('./run-seal.ts')).countRestore(io, paths.key, seal)

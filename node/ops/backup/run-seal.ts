@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { chmod, lstat, open, readdir, realpath } from 'node:fs/promises'
 import { join, sep } from 'node:path'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { readSource } from '../../base/cli/input.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
@@ -68,7 +69,7 @@ export function runSeal(io: Io, { backup, force, tpm, pcrs }: SealFlags): Promis
     await io.document(document, () => `${paths.key} is sealed with ${sealText(seal)}`)
     advise(
       io,
-      'The backup holds the key unencrypted, so keep it away from this machine.\nnext: kairos up, or kairos run in this terminal',
+      `The backup holds the key unencrypted, so keep it away from this machine.\nnext: ${kairos('up', '')}, or ${kairos('run', '')} in this terminal`,
     )
   })
 }
@@ -105,7 +106,7 @@ async function keyInBackup(io: Io, file: string, peerId: string): Promise<Ed2551
   const text = await keyTextIn(readSource(io, file), file)
   if (text === undefined || isSealed(text))
     throw new CodedError('E_INVALID_INPUT', `${file} does not hold the unencrypted key of a node`, {
-      hint: 'make the backup with `kairos backup --secrets` or `kairos key export`',
+      hint: `make the backup with ${kairos('backup --secrets')} or ${kairos('key export')}`,
     })
   const key = parseNodeKey(text, file)
   if (key.publicKey.toString() === peerId) return key

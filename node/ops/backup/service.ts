@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { humanDuration } from '../../base/cli/text.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { advice, asRisk, good, type Finding } from '../../base/host/findings.ts'
@@ -8,7 +9,7 @@ import { makeBackup, noteBackup, type LastBackup } from './routes.ts'
 
 const LAST_KEY = 'last'
 const OLD_MS = 7 * 86_400_000
-const COMMAND = 'run kairos backup -o FILE, and keep the file on another machine'
+const COMMAND = `run ${kairos('backup -o FILE', '')}, and keep the file on another machine`
 
 const isWhole = (backup?: LastBackup): boolean => backup?.secrets === true && backup.content
 

@@ -8,6 +8,7 @@ import {
   type TreeNode,
 } from '../../../consensus/cell-state/index.ts'
 import { meshIdOf, parseGenesis, type Genesis } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { streamInput } from '../../base/system/owner.ts'
 import { parseSeal } from '../../base/sealing/seal-file.ts'
@@ -99,7 +100,7 @@ export async function* chunksOfFile(file: string, signal: AbortSignal): AsyncGen
   } catch (cause) {
     signal.throwIfAborted()
     throw new CodedError('E_INVALID_INPUT', `${file} cannot be read`, {
-      hint: 'name a file that `kairos backup -o FILE` wrote',
+      hint: `name a file that ${kairos('backup -o FILE')} wrote`,
       cause,
     })
   }

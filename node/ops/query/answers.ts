@@ -1,5 +1,6 @@
 // The questions that operators ask first. Other operators, limited members and tokens learn no path, and no text of a check.
 import os from 'node:os'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { isCid, parseCid } from '../../../protocols/shared/content-path.ts'
 import { measureDisk } from '../../base/system/disk-space.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
@@ -112,7 +113,7 @@ export function doctorRows(findings: readonly Finding[], isOwn: boolean): object
 /** The block is read, but not fetched. A node that lacks it has no row, and neither has one that does not share it. */
 async function blockRows(node: Node, text: string, isOwn: boolean, { peer }: QueryAsker): Promise<object[]> {
   if (!isCid(text))
-    throw new CodedError('E_PARAMETER', 'the topic block needs a CID', { hint: 'kairos query block CID[/path]' })
+    throw new CodedError('E_PARAMETER', 'the topic block needs a CID', { hint: kairos('query block CID[/path]', '') })
   const [{ content }, cid] = [node, parseCid(text)]
   if (peer !== undefined && !(await content.mayServe(`${peer}`, cid))) return []
   const sizeBytes = (await content.has(cid)) ? (await content.stored(cid, 'checksum'))?.byteLength : undefined

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { printable } from '../../base/cli/text.ts'
 import { matchesPattern, parseLabels } from './conditions.ts'
@@ -87,7 +88,7 @@ export class Choice {
         'E_PEER_ID_INVALID',
         `no known node is called ${printable([...this.#unmatched].join(' or '))}`,
         {
-          hint: '`kairos peers` lists them',
+          hint: `${kairos('peers')} lists them`,
         },
       )
     const wants = [
@@ -97,7 +98,7 @@ export class Choice {
     ]
     if (this.#hasChosen || wants.length === 0) return
     throw new CodedError('E_PEER_ID_INVALID', `no known node has ${printable(wants.join(' and '))}`, {
-      hint: '`kairos peers` lists the nodes, and `kairos query labels --role full` their labels',
+      hint: `${kairos('peers')} lists the nodes, and ${kairos('query labels --role full')} their labels`,
     })
   }
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
@@ -23,7 +24,7 @@ export async function printSql(io: Io, client: Client, { statement, params, flag
       'E_USAGE',
       foreign ? `sql takes only the flags that choose nodes, and not ${foreign}` : 'sql needs a statement',
       {
-        hint: "kairos query sql 'SELECT node, free FROM host'",
+        hint: kairos("query sql 'SELECT node, free FROM host'", ''),
       },
     )
   const limitMs = flags.computeFor && 1000 * flags.computeFor

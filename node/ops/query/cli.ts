@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from 'commander'
 import { MAX_NODES } from './endpoint.ts'
 import { queryMesh } from './routes.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient, type Client } from '../../base/cli/client.ts'
@@ -177,7 +178,8 @@ function refuseForeign(params: Params, { peer, sum, partial, computeFor }: Flags
   if (sum && (columns ?? sort ?? params.top))
     throw usage('--sum cannot be combined with --columns, --sort or --top', 'leave out --sum to get a table')
   if (allRows && limit) throw usage('--all-rows and --limit cannot be combined', 'ask for all rows, or for one page')
-  if (what === 'block' && cid === undefined) throw usage('the topic block needs a CID', 'kairos query block CID[/path]')
+  if (what === 'block' && cid === undefined)
+    throw usage('the topic block needs a CID', kairos('query block CID[/path]', ''))
   const given = { 'a CID': cid, '--history': history, '--limit': limit, '--after': after, '--from': from }
   const { params: names = [], cursor } = declaredTable('queries')[what] ?? {}
   const own = [...names.map((name) => (name === 'cid' ? 'a CID' : `--${name}`)), ...(cursor ? ['--all-rows'] : [])]

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { usualTime } from '../../../protocols/shared/usual-time.ts'
 import { LEAST_OF_ID } from '../../base/cli/narrow.ts'
@@ -256,7 +257,7 @@ function parseLabel(text: string): [key: string, pattern: string] {
   const [, key, pattern = ''] = /^([a-z0-9][a-z0-9._-]*)=(.*)$/s.exec(text) ?? []
   if (key !== undefined) return [key, pattern]
   throw new CodedError('E_INVALID_INPUT', `"${printable(text)}" is not a label`, {
-    hint: 'write KEY=VALUE; `kairos query labels` shows the labels',
+    hint: `write KEY=VALUE; ${kairos('query labels')} shows the labels`,
   })
 }
 

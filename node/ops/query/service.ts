@@ -1,4 +1,5 @@
 import { createQueryHandler, type QueryRequest } from '../../../protocols/query/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { isCid, isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { mayRead, PRIVATE } from '../../base/host/audience.ts'
@@ -99,7 +100,7 @@ async function* ask(
   let { cid } = given
   if (what === 'block') {
     if (cid === undefined)
-      throw new CodedError('E_PARAMETER', 'the topic block needs a CID', { hint: 'kairos query block CID[/path]' })
+      throw new CodedError('E_PARAMETER', 'the topic block needs a CID', { hint: kairos('query block CID[/path]', '') })
     if (!isCid(cid)) cid = (await content.resolve(cid, asker)).toString()
   }
   const entries = Object.entries({ history, cid, after, from, limit, ...extra }).filter(

@@ -1,4 +1,5 @@
 // Treats each topic as a table of the rows of all nodes. The asking program computes, so no node runs anybody's statement.
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
@@ -58,7 +59,7 @@ export function topicsIn(statement: string): string[] {
     isOther ||= ![SQLITE_READ, SQLITE_SELECT, SQLITE_FUNCTION, SQLITE_RECURSIVE].includes(action)
     return isOther ? SQLITE_DENY : SQLITE_OK
   })
-  const hint = 'give one SELECT; `kairos query --help` has examples'
+  const hint = `give one SELECT; ${kairos('query --help')} has examples`
   let first: string
   try {
     const prepared = database.prepare(statement)

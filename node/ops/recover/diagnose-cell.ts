@@ -4,6 +4,7 @@ import {
   FROM_BACKUP,
   JOIN_AGAIN,
   JOIN_ANEW,
+  kairos,
   onNodes,
   phrase,
   RECOVER,
@@ -71,7 +72,7 @@ function listPresentVoters(cell: CellFacts, { stolen }: Request): Member[] {
 function leaderAnswers(name: string): Error {
   return refusal(
     `the cell works, and ${name} leads it, so a restore would split it`,
-    'leave out --backup; to return the cell to a backup on purpose, stop all its full nodes and use `kairos restore`',
+    `leave out --backup; to return the cell to a backup on purpose, stop all its full nodes and use ${kairos('restore')}`,
   )
 }
 

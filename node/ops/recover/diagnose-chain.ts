@@ -1,5 +1,14 @@
 import { isDeepStrictEqual } from 'node:util'
-import { adviceOf, command, onNodes, phrase, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
+import {
+  adviceOf,
+  command,
+  elsewhere,
+  kairos,
+  onNodes,
+  phrase,
+  RECOVER,
+  suggest,
+} from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { shortId } from '../../mesh/chain/index.ts'
 import { foundResolution } from '../../mesh/membership/index.ts'
@@ -104,7 +113,7 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
 }
 
 function bringBack(peerIds: string[] = []): Advice {
-  const send = sendLine('Have the line of `kairos recover --line` accepted on that node', onNodes(...peerIds))
+  const send = sendLine(`Have the line of ${kairos('recover --line')} accepted on that node`, onNodes(...peerIds))
   return suggest`${send}. It then gives up the epochs that it has made alone, and asks for your vote.`
 }
 
@@ -126,14 +135,16 @@ function ownCopyPlan(facts: RunningFacts, request: Request): Plan | undefined {
     })
   if (problem?.code === 'E_CHAIN_RECOVERED' && offered !== null) {
     const { checkpoint, by, height } = offered
-    const text = `Follow the recovery at the checkpoint ${checkpoint}. Only ${by} vouches for it, so compare it with \`kairos chain status\` at an operator whom you trust.`
+    const text =
+      suggest`Follow the recovery at the checkpoint ${checkpoint}. Only ${by} vouches for it, so compare it with ${elsewhere('chain status', [], { on: 'cells' })} at an operator whom you trust.`
+        .text
     const isPast = chain.height >= height
     return planOf({
       problems: [sentence(problem.message)],
       steps: [...(isPast ? [REFETCH] : []), { kind: 'follow', checkpoint, text }],
       losses: isPast ? ['The epochs that this node has on the old chain since the halt.'] : [],
       advice: [
-        'If the recovery has removed this operator, the others can add it with `kairos validator move operator`.',
+        `If the recovery has removed this operator, the others can add it with ${kairos('validator move operator')}.`,
       ],
     })
   }
@@ -242,7 +253,7 @@ function adviseOnAbsent({ chain, refusals }: RunningFacts, apartFrom: readonly s
   return [
     suggest`No node of ${someOf(away)} is connected, and every remaining operator must take part. ${giveUp([...(chain.underWay?.without ?? []), ...away])}.`,
     sendLine(
-      'If such an operator has moved to other machines, it must accept the line that `kairos recover --line` prints here.',
+      `If such an operator has moved to other machines, it must accept the line that ${kairos('recover --line')} prints here.`,
       {
         on: 'cells',
         names: away,
@@ -257,7 +268,7 @@ function requireAbsent(chain: ChainFacts, without: readonly string[]): void {
   if (present !== undefined)
     throw refusal(
       `a node of the cell ${present.cell} is connected, so that operator is not gone`,
-      'a running chain removes an operator by `kairos validator move remove-operator CELL`, and a halted one by `kairos chain recover --without CELL`',
+      `a running chain removes an operator by ${kairos('validator move remove-operator CELL')}, and a halted one by ${kairos('chain recover --without CELL')}`,
     )
 }
 
@@ -277,14 +288,14 @@ function recoveryPlan(
       loss,
       ...(dropsMotions && motions.length > 0
         ? [
-            `These motions, which must be made again: ${motions.map(({ id }) => shortId(id)).join(', ')}. \`kairos validator motions\` describes them.`,
+            `These motions, which must be made again: ${motions.map(({ id }) => shortId(id)).join(', ')}. ${kairos('validator motions')} describes them.`,
           ]
         : []),
       ...(without.length > 0
         ? [`The seat of ${without.join(', ')}. If they are only cut off and recover too, the mesh is split.`]
         : []),
       ...(isMinority
-        ? ['The trust of verifiers, until they get the checkpoint that `kairos chain status` prints.']
+        ? [`The trust of verifiers, until they get the checkpoint that ${kairos('chain status')} prints.`]
         : []),
     ],
   })
@@ -301,7 +312,7 @@ function waitingPlan(underWay: NonNullable<ChainFacts['underWay']>, line: string
   const obstacles = waiting.filter(({ kind }) => kind !== 'operator' && kind !== 'unsigned')
   const advice = obstacles.map(({ kind, text, actions = [] }) =>
     kind === 'unaccepted'
-      ? 'Another cell has changed its members. Pass the lines of all operators to one `kairos recover --accept`.'
+      ? `Another cell has changed its members. Pass the lines of all operators to one ${kairos('recover --accept')}.`
       : phrase(`The recovery is held up: ${text}.`, ...actions),
   )
   const problems = ['This operator has asked for a recovery of the chain, which is not complete yet.']
@@ -427,7 +438,7 @@ function acceptancePlan(facts: RunningFacts, request: Request): Plan {
   const caution = listRisks(chain, accept)
   if (canCarryMotions(facts, accept) && !isBareOpen) {
     if (!isValidator(chain))
-      throw refusal('only validators vote', '`kairos validators` lists them; accept the line there')
+      throw refusal('only validators vote', `${kairos('validators')} lists them; accept the line there`)
     const steps = votingSteps(wanted, chain)
     const advice = ['This operator has voted. The change holds when more than two thirds of the voting power agree.']
     return planOf(steps.length > 0 ? { problems, steps, losses: caution } : { advice })

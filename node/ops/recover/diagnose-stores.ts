@@ -1,12 +1,10 @@
 // Decides what to do about stores that are not in their place.
-import { hintOf, RESTORE, suggest } from '../../../protocols/shared/advice.ts'
+import { hintOf, kairos, RESTORE, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { planOf, sentence, type Plan, type Request, type StoppedFacts } from './plan.ts'
 
-const CONTENT =
-  'The content that only this node had. It fetches the rest from other nodes, and `kairos restore FILE` brings back that of a backup.'
-const CELL =
-  'This node’s copy of the cell’s state, which it fetches from the other members. If it is the only full node, it begins an empty cell and may delete the content of its former pins, so run `kairos restore FILE` before you start it.'
+const CONTENT = `The content that only this node had. It fetches the rest from other nodes, and ${kairos('restore FILE')} brings back that of a backup.`
+const CELL = `This node’s copy of the cell’s state, which it fetches from the other members. If it is the only full node, it begins an empty cell and may delete the content of its former pins, so run ${kairos('restore FILE')} before you start it.`
 
 const RESTORE_FIRST = suggest`If this is the only full node of its cell and you have a backup, first run ${{ ...RESTORE, if: 'last' }}.`
 
@@ -49,7 +47,7 @@ export function newStoresPlan(
     losses: [...new Set(missing.map(lossOf))],
     advice: [
       ...(gone.some((name) => /^(cell|blocks)\b/.test(name)) ? [RESTORE_FIRST] : []),
-      'When the node runs, `kairos doctor` says whether anything else is needed.',
+      `When the node runs, ${kairos('doctor')} says whether anything else is needed.`,
     ],
   })
 }

@@ -4,6 +4,7 @@ import {
   connectTo,
   JOIN_AGAIN,
   JOIN_ANEW,
+  kairos,
   onNodes,
   phrase,
   RECOVER,
@@ -84,7 +85,7 @@ function requireAcceptable(
   const revoked = chain.revoked.find((one) => one.cell === cell && keys.includes(one.peerId))
   if (revoked !== undefined) throw revokedKey(revoked.peerId)
   if (operator === undefined && terms.only === undefined)
-    throw refusal(`the line is from ${cell}, which is not an operator`, '`kairos validators` lists the operators')
+    throw refusal(`the line is from ${cell}, which is not an operator`, `${kairos('validators')} lists the operators`)
   // A sender that is admitted without its line needs no further flags.
   const restsOnLine = members.some((key) => !connected.includes(key) || awaitingVote.includes(key))
   if (!restsOnLine || !isOpen || cell === self.cell) return
@@ -261,7 +262,7 @@ export function withRefusals(plan: Plan, facts: RunningFacts, request: Request):
       ],
       outlook: 'stuck',
     })
-  const carry = suggest`${sendLine(`Have the line of \`kairos recover --line\` accepted on ${namesIn(remote)}`, onNodes(...listNames(remote)))}. If that node answers that the key is revoked, ${TAKE_NEW_KEY.text}.`
+  const carry = suggest`${sendLine(`Have the line of ${kairos('recover --line')} accepted on ${namesIn(remote)}`, onNodes(...listNames(remote)))}. If that node answers that the key is revoked, ${TAKE_NEW_KEY.text}.`
   const outlook = plan.outlook === 'wait' && facts.uptimeMs < UNTIL_CONNECTED_MS ? 'wait' : 'stuck'
   return {
     ...plan,
@@ -322,7 +323,7 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
   if (isInUse && !running!.refusals.some(({ side, code }) => side === 'remote' && code === 'E_CERT_REVOKED'))
     return stuck(
       'The cell works, and no member refuses this node as revoked.',
-      'To move to another key, use `kairos member replace NAME`.',
+      `To move to another key, use ${kairos('member replace NAME')}.`,
       'wait',
     )
   const others = cell.members.filter(({ seat, isSelf }) => seat !== 'none' && !isSelf)
@@ -346,7 +347,7 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
       CONFIRM_ACCESS,
       ...(estranged ? [adviseOnReunion(estranged, true)] : []),
       sendLine(
-        'Every other node of this cell must accept the line of `kairos recover --line`. Then make a new backup.',
+        `Every other node of this cell must accept the line of ${kairos('recover --line')}. Then make a new backup.`,
         { on: 'members' },
       ),
     ],

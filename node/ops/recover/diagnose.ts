@@ -2,10 +2,12 @@
 import {
   adviceOf,
   command,
+  elsewhere,
   FOLLOW_CHAIN,
   FROM_BACKUP,
   JOIN_AGAIN,
   JOIN_ANEW,
+  kairos,
   onNodes,
   phrase,
   RECOVER,
@@ -240,7 +242,7 @@ function copyPlan({ twins, self }: RunningFacts): Plan {
   if (!isAmong(twins, self))
     throw refusal(
       'no member sees a second machine with the key of this node, so this may be the only one',
-      'start the original too, and run the command again when `kairos status` reports both',
+      `start the original too, and run the command again when ${kairos('status')} reports both`,
     )
   return planOf({
     problems: ['Two machines use the key of this node.'],
@@ -268,7 +270,7 @@ function withTwins(plan: Plan, { twins, self }: RunningFacts, { stolen }: Reques
 function withReturn(plan: Plan, { isStranded }: RunningFacts): Plan {
   if (!isStranded || plan.steps.length > 0) return plan
   const ifReplaced = { if: 'replaced' } as const
-  const advice = suggest`If the machines of the cell were replaced, ${fetchLine('on one of them', { on: 'fellow' }, 'replaced')}. Or run \`kairos invite\` there, stop this node, and run ${{ ...JOIN_AGAIN, ...ifReplaced }} in this directory, which keeps its data. If this node reaches another operator, ${{ ...FOLLOW_CHAIN, ...ifReplaced }} is enough.`
+  const advice = suggest`If the machines of the cell were replaced, ${fetchLine('on one of them', { on: 'fellow' }, 'replaced')}. Or run ${elsewhere('invite')} there, stop this node, and run ${{ ...JOIN_AGAIN, ...ifReplaced }} in this directory, which keeps its data. If this node reaches another operator, ${{ ...FOLLOW_CHAIN, ...ifReplaced }} is enough.`
   const others = plan.advice.filter((one) => !toAdvice(one).actions.some((action) => action.if === 'replaced'))
   return { ...plan, advice: [advice, ...others] }
 }

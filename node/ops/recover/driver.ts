@@ -1,11 +1,11 @@
 // Looks, asks, acts, and looks again. All decisions are in diagnose.ts.
 import { isDeepStrictEqual } from 'node:util'
-import { command, suggest, toAdvice } from '../../../protocols/shared/advice.ts'
+import { command, elsewhere, formatCommand, kairos, suggest, toAdvice } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { confirm } from '../../base/cli/confirm.ts'
-import { asTypedHere, type Io } from '../../base/cli/io.ts'
+import { forThisNode, type Io } from '../../base/cli/io.ts'
 import { printable } from '../../base/cli/text.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Start } from '../../base/cli/program.ts'
@@ -98,7 +98,10 @@ async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report)
     Object.assign(report, plan, { advice: [...advice, ...plan.advice] })
     if (plan.steps.length === 0 || dryRun === true) return
     if (earlier.length >= MAX_PLANS || earlier.some((steps) => isDeepStrictEqual(steps, plan.steps)))
-      throw refusal('the recovery steps did not solve the problem', 'run `kairos doctor`, and then this command again')
+      throw refusal(
+        'the recovery steps did not solve the problem',
+        `run ${kairos('doctor')}, and then this command again`,
+      )
     if (io.flags.api !== undefined && plan.steps.some(needsDirectory))
       throw new CodedError('E_USAGE', 'this recovery changes the directory of the node, so it cannot use an API', {
         hint: 'run it on that machine, without --api and KAIROS_API',
@@ -204,10 +207,10 @@ function print(
   const next = report.advice.map(toAdvice)
   // What needs a stopped node comes before its start. The map keeps each sentence in its first place.
   const early = next.filter(({ actions }) => actions.some(({ on, needs }) => on === 'here' && needs === 'stop'))
-  const start = suggest`Start this node with \`kairos up\`, or in this terminal with ${command('run')}.`
+  const start = suggest`Start this node with ${kairos('up')}, or in this terminal with ${command('run')}.`
   const given = canStart ? [...early, start, ...next] : next
   const all = [...new Map(given.map((one) => [one.text, one])).values()]
-  const [advice, asTyped] = [all.map(({ text }) => text), all.map((one) => asTypedHere(io, one))]
+  const [advice, asTyped] = [all.map(({ text }) => text), all.map((one) => forThisNode(io, one))]
   const actions = [
     // The report has its line only once, because scripts take it out with grep.
     ...(line === null ? [] : [recoverWith(['--accept', 'LINE'], { on: 'validators' })]),
@@ -219,18 +222,18 @@ function print(
     ...planText({ ...report, outlook }),
     ...section('What to do next:', asTyped),
     ...section(
-      'The other operators must agree. Tell them these words, which their `kairos status` shows too:',
+      `The other operators must agree. Tell them these words, which their ${kairos('status')} shows too:`,
       words === undefined ? [] : [words.replaceAll('-', ' ')],
     ),
     ...section(
       words === undefined
         ? 'Other validators must agree. Their operators must run this line on those validators:'
         : 'An operator who cannot reach this node runs this line instead:',
-      line === null ? [] : [`kairos recover --accept ${line}`],
+      line === null ? [] : [formatCommand(elsewhere('recover', ['--accept', line]), '')],
     ),
     ...section(
       'If another node refuses this one, run this line there:',
-      introduction === null ? [] : [`kairos recover --accept ${introduction}`],
+      introduction === null ? [] : [formatCommand(elsewhere('recover', ['--accept', introduction]), '')],
     ),
   ]
   return io.document({ ...report, advice, actions, isStopped: isLeftStopped }, () => lines.map(printable).join('\n'))

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { exchangeKey } from '../../../consensus/cell-state/index.ts'
 import { chainCodec, issueCertificate } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { writeNew } from '../../base/cli/output.ts'
@@ -38,7 +39,10 @@ export function takeNewKey(io: Io, isStolen: boolean, seeksMembers = false): Pro
   return withStoppedCell(io, async (stopped) => {
     const paths = await pathsOf(io)
     if ((await sealOf(paths.key)) !== undefined)
-      throw refusal('the key of this node is sealed', 'run `kairos key unseal` first, and seal the new key afterwards')
+      throw refusal(
+        'the key of this node is sealed',
+        `run ${kairos('key unseal')} first, and seal the new key afterwards`,
+      )
     const [former, key] = [await openNodeKey(paths.key), await generateKeyPair('Ed25519')]
     const [old, peerId] = [stopped.self.peerId, key.publicKey.toString()]
     const owner = { ...stopped.owner, peerId }

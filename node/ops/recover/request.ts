@@ -1,4 +1,4 @@
-import { hintOf, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
+import { hintOf, kairos, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../../mesh/membership/index.ts'
 import { readLine } from './line.ts'
@@ -35,7 +35,7 @@ export function requestOf(facts: Facts, flags: RecoverFlags): Request {
     const member = members.find((one) => one.peerId === peerId)
     if (member === undefined)
       throw new CodedError('E_MEMBER_UNKNOWN', `this node knows no member ${text} of its cell`, {
-        hint: 'run the command on a full node of that member’s cell; `kairos members --stale` and `kairos peers` list the names, and `kairos validators` lists the cells that --lost takes too',
+        hint: `run the command on a full node of that member’s cell; ${kairos('members --stale')} and ${kairos('peers')} list the names, and ${kairos('validators')} lists the cells that --lost takes too`,
       })
     if (member.isSelf)
       throw new CodedError('E_INVALID_INPUT', `${text} is this node`, { hint: 'run the command on another member' })

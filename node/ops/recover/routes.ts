@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { actions, finding } from '../../base/host/findings.ts'
 import { defineRoute } from '../../base/http/route.ts'
 import { count, errorDocument, isoTime, nothing } from '../../base/http/shapes.ts'
@@ -208,7 +209,7 @@ export const showFacts = defineRoute({
   method: 'GET',
   path: '/api/v1/recovery',
   policy: 'read',
-  summary: 'The facts about the cell and the chain from which `kairos recover` makes its plan.',
+  summary: `The facts about the cell and the chain from which ${kairos('recover')} makes its plan.`,
   params: nothing,
   answers: { document: facts },
 })
@@ -244,8 +245,7 @@ export const takeStep = defineRoute({
   method: 'POST',
   path: '/api/v1/recovery/step',
   policy: 'admin',
-  summary:
-    'Takes a step of `kairos recover`: keeps this history, settles an export, or finishes or forgets a change of keys.',
+  summary: `Takes a step of ${kairos('recover')}: keeps this history, settles an export, or finishes or forgets a change of keys.`,
   params: z.strictObject({ step: z.enum(['keep', 'import', 'discard', 'folders', 'forget']) }),
   subject: ['step'],
   answers: { document: notes },

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
-import { RECOVER, suggest } from '../../../protocols/shared/advice.ts'
+import { elsewhere, kairos, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import { memberId } from '../../../protocols/shared/peer-id.ts'
 import type { Diagnosis, RunningFeature } from '../../base/host/feature.ts'
@@ -85,7 +85,7 @@ async function fetchLine(node: NodeContext, words: string, signal: AbortSignal):
     if (isPlain && (await wordsOf(meshId, terms)) === words) return line!
   }
   throw new CodedError('E_RECOVERY_REFUSED', `no connected operator asks for anything with the words ${words}`, {
-    hint: '`kairos status` shows the open requests; if the other node cannot connect, accept the whole line that `kairos recover` prints there',
+    hint: suggest`${kairos('status')} shows the open requests; if the other node cannot connect, accept the whole line that ${elsewhere('recover')} prints there`,
   })
 }
 

@@ -1,10 +1,10 @@
 // The exits from a replacement, a removal or a departure that was begun and does not end by itself.
-import { command, onNodes, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
+import { command, kairos, onNodes, RECOVER, suggest } from '../../../protocols/shared/advice.ts'
 import { giveUp, startThem } from './advice.ts'
 import { isAmong, namesNobody, planOf, stuck, type Plan, type Request } from './plan.ts'
 import type { RunningFacts, Unfinished } from './routes.ts'
 
-const EXITS = '`kairos leave --operator` finishes that, and votes with --no withdraw it.'
+const EXITS = `${kairos('leave --operator')} finishes that, and votes with --no withdraw it.`
 
 /** Every exit needs a working cell, so the steps of any other plan come first. */
 export function withUnfinished(plan: Plan, { cell, self, unfinished = [] }: RunningFacts, request: Request): Plan {
@@ -51,7 +51,9 @@ function planExit(one: Unfinished, isSelf: boolean): Plan {
   }
   if (kind === 'exit') return planOf({ advice: [`The operators are voting on the removal of this cell. ${EXITS}`] })
   if (kind === 'unseated')
-    return planOf({ advice: ['This cell is no longer an operator. `kairos doctor` prints the motion for its return.'] })
+    return planOf({
+      advice: [`This cell is no longer an operator. ${kairos('doctor')} prints the motion for its return.`],
+    })
   if (kind === 'release') {
     const exits = suggest`If it was interrupted, repeat it, or withdraw it with ${command('member always-on', [peerId])}.`
     return planOf({ advice: [suggest`A command has begun to remove the vote of ${name}. ${exits}`] })
@@ -102,6 +104,6 @@ function planReplacement({ kind, peerId, name }: Unfinished, successor: NonNulla
       ? ''
       : suggest`, and ${command('member replace', [name, '--cancel'], { if: 'chosen' })} withdraws it`
   return planOf({
-    advice: [suggest`${name} is being replaced. \`kairos status\` says what the replacement waits for${withdrawal}.`],
+    advice: [suggest`${name} is being replaced. ${kairos('status')} says what the replacement waits for${withdrawal}.`],
   })
 }

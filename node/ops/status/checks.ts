@@ -1,13 +1,14 @@
 import { access, constants } from 'node:fs/promises'
 import {
   command,
+  configure,
   connectTo,
   JOIN_AGAIN,
   JOIN_ANEW,
+  kairos,
   phrase,
   RESTART,
   suggest,
-  configure,
   type Advice,
 } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
@@ -113,7 +114,7 @@ async function quota({ content }: Parts): Promise<Finding> {
     'quota',
     shareOf(held) < QUOTA_WARNING,
     `${used}, and pins hold ${Math.round(shareOf(held) * 100)} %`,
-    suggest`to raise content.quota_bytes, ${configure('content.quota_bytes', 'BYTES')}; or unpin something; \`kairos repo stat\` shows what takes the space`,
+    suggest`to raise content.quota_bytes, ${configure('content.quota_bytes', 'BYTES')}; or unpin something; ${kairos('repo stat')} shows what takes the space`,
   )
 }
 
@@ -165,6 +166,6 @@ export function reporting({ pool, membership, chain, coherence }: Parts): Findin
   return bad(
     'reports',
     message,
-    'a decision needs at least 67 %: find the stale nodes with kairos coherence, and start them',
+    `a decision needs at least 67 %: find the stale nodes with ${kairos('coherence', '')}, and start them`,
   )
 }

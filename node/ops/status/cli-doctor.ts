@@ -1,7 +1,8 @@
 import { Option } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
 import type { Finding } from '../../base/host/findings.ts'
-import { asTypedHere, forThisNode, type Io } from '../../base/cli/io.ts'
+import { forThisNode, type Io } from '../../base/cli/io.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { counted, folded, printable } from '../../base/cli/text.ts'
 import { HEALTH_WORDS, judgeHealth } from './health.ts'
@@ -59,10 +60,10 @@ function summary(io: Io, findings: readonly Finding[], width: number): string {
   const verdict = isBarred
     ? 'This token may not run the checks of the node, so its health is unknown.'
     : isStopped
-      ? `${found} in the files. The node is not running, so nothing else can be checked; \`kairos up\` starts it.`
+      ? `${found} in the files. The node is not running, so nothing else can be checked; ${kairos('up')} starts it.`
       : `${found}: ${HEALTH_WORDS[state]}.`
   const few = new Intl.ListFormat('en').format(tips.slice(-MAX_TIPS).reverse())
-  const safer = tips.length === 0 ? [] : [`To be safer: ${few}. \`kairos doctor --all\` says how.`]
+  const safer = tips.length === 0 ? [] : [`To be safer: ${few}. ${kairos('doctor --all')} says how.`]
   const closing = [verdict, ...safer].flatMap((text) => folded(printable(forThisNode(io, text)), width))
   return `${report(io, [...problems, ...findings.filter(({ waitsFor }) => waitsFor)], width)}\n${closing.join('\n')}`.trimStart()
 }
@@ -82,7 +83,7 @@ function report(io: Io, findings: readonly Finding[], width: number): string {
 function withoutRepeatedPlan(one: Finding, all: readonly Finding[]): Finding {
   const first = all.find(({ isDiagnosed, remedy }) => isDiagnosed && remedy === one.remedy)
   return one.isDiagnosed && first !== one
-    ? { ...one, remedy: 'Follow the advice above first, and then run `kairos doctor` again.' }
+    ? { ...one, remedy: `Follow the advice above first, and then run ${kairos('doctor')} again.` }
     : one
 }
 
@@ -97,7 +98,7 @@ function describe(io: Io, finding: Finding, width: number): string {
   const { check, message, remedy, actions = [] } = finding
   const lines = [
     `${check}: ${message}`,
-    ...(remedy === undefined ? [] : [asTypedHere(io, { text: remedy, actions })]),
+    ...(remedy === undefined ? [] : [forThisNode(io, { text: remedy, actions })]),
   ].flatMap((text) => folded(printable(text), width - INDENT))
   return lines.map((line, index) => `${(index === 0 ? markOf(finding) : '').padEnd(INDENT)}${line}\n`).join('')
 }

@@ -1,4 +1,4 @@
-import { phrase, type Action } from '../../../protocols/shared/advice.ts'
+import { elsewhere, kairos, phrase, suggest, type Action } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { optionalService } from '../../base/host/feature.ts'
 import { asUnknown, warning, type Finding } from '../../base/host/findings.ts'
@@ -42,7 +42,7 @@ export function listIncidents(node: NodeContext, findings: readonly Finding[]): 
   const connected = firing.length === 0 ? [] : connectedFellows(node)
   return [
     ...reasons.map((reason) =>
-      warning('not ready', reason, 'Wait a moment. If this lasts, look at `kairos log tail`.'),
+      warning('not ready', reason, `Wait a moment. If this lasts, look at ${kairos('log tail')}.`),
     ),
     ...firing.map((alert) => describeAlert(alert, findings, connected)),
     // A full node has checks of its own for this.
@@ -60,7 +60,9 @@ export function describeSilence({ self, nodes }: Pick<SyncOverview, 'self' | 'no
   const names = nodes.filter(({ cell, state }) => cell === self.cell && state === 'silent').map(({ name }) => name)
   if (names.length === 0) return []
   const message = `this node does not hear ${someOf(names)}, and cannot know whether its cell has a quorum`
-  return [asUnknown(warning('silent voters', message, 'Start them, and run `kairos doctor` on a full node.'))]
+  return [
+    asUnknown(warning('silent voters', message, suggest`Start them, and run ${elsewhere('doctor')} on a full node.`)),
+  ]
 }
 
 /**

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { finding } from '../../base/host/findings.ts'
 import { defineRoute, EVENTS_TYPE } from '../../base/http/route.ts'
 import { nothing } from '../../base/http/shapes.ts'
@@ -71,7 +72,7 @@ export const showHealth = defineRoute({
   path: '/api/v1/health',
   policy: 'read',
   peers: FOR_OWNERS,
-  summary: 'The verdict of all checks, as `kairos doctor`, `kairos status` and the page give it.',
+  summary: `The verdict of all checks, as ${kairos('doctor')}, ${kairos('status')} and the page give it.`,
   params: nothing,
   answers: {
     document: z.object({

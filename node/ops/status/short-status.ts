@@ -1,7 +1,8 @@
 // What `kairos status` shows: a verdict, and one table of the nodes.
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { codeOf } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
-import { asTypedHere, forThisNode, type Io } from '../../base/cli/io.ts'
+import { forThisNode, type Io } from '../../base/cli/io.ts'
 import { clipped, narrowTable } from '../../base/cli/narrow.ts'
 import { counted, folded, printable } from '../../base/cli/text.ts'
 import type { DocumentOf, GivenParams, Route } from '../../base/http/route.ts'
@@ -54,7 +55,7 @@ export function formatShortStatus(
 ): string {
   const actions = (status.waiting ?? []).flatMap((one) => one.actions ?? [])
   const labelled = (label: string, text: string): string[] =>
-    folded(printable(asTypedHere(io, { text, actions })), Math.max(20, width - 10)).map(
+    folded(printable(forThisNode(io, { text, actions })), Math.max(20, width - 10)).map(
       (line, at) => `${(at === 0 ? label : '').padEnd(10)}${line}`,
     )
   const below = [
@@ -78,7 +79,7 @@ function formatVerdict(status: StatusDocument, health: Health | undefined, width
   const { state, problems } = health
   const shown = problems.slice(0, MAX_PROBLEMS).map(({ check, message }) => `${check}: ${message}`)
   const more = problems.length > shown.length ? `lists ${problems.length - shown.length} more, and ` : ''
-  const next = state === 'good' ? [] : [`\`kairos doctor\` ${more}says what to do.`]
+  const next = state === 'good' ? [] : [`${kairos('doctor')} ${more}says what to do.`]
   const isNew = state === 'good' && status.waiting?.some(({ check }) => check === 'admission')
   return [`${who}: ${isNew ? 'waiting to be admitted' : HEALTH_WORDS[state]}`, ...[...shown, ...next].map(indented)]
 }
@@ -116,8 +117,8 @@ function nameOf({ name, peerId }: { name: string; peerId: string }): string {
 function describeRest(peers: MeshView['peers']): string[] {
   if (peers === undefined) return ['The other nodes cannot be listed from here.']
   const more = peers.total - peers.peers.length
-  if (peers.isLarge) return [`and at least ${counted(more, 'more node')}; \`kairos peers\` sums up those known here`]
-  return more > 0 ? [`and ${counted(more, 'more node')}; \`kairos peers\` lists them`] : []
+  if (peers.isLarge) return [`and at least ${counted(more, 'more node')}; ${kairos('peers')} sums up those known here`]
+  return more > 0 ? [`and ${counted(more, 'more node')}; ${kairos('peers')} lists them`] : []
 }
 
 function describePins({
@@ -135,5 +136,5 @@ function describePins({
     ...(memory ? [`and ${memory} of memory`] : []),
   ]
   const here = [`${pinned} on this node`, ...open].join(', ')
-  return agreed === null ? `${here}; \`kairos pin ls\` lists those of the cell` : `${agreed} in the cell, ${here}`
+  return agreed === null ? `${here}; ${kairos('pin ls')} lists those of the cell` : `${agreed} in the cell, ${here}`
 }

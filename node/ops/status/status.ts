@@ -1,4 +1,5 @@
 import { stripRefusalMark } from '../../../protocols/admission/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { version, PROTOCOL_VERSION } from '../../base/host/version.ts'
 import { cellReasons, cellSummaries, isOutOfMesh, namesOf } from '../../mesh/cell/index.ts'
@@ -11,7 +12,7 @@ import type { NodeDocument, ReadinessDocument, StatusDocument } from './schemas.
 import { twinTexts } from './twin-text.ts'
 
 const MAX_OUT_OF_STEP = 3
-const RECOVER_WARNING = 'if machines are lost for good, `kairos recover` finds the way out'
+const RECOVER_WARNING = `if machines are lost for good, ${kairos('recover')} finds the way out`
 
 type Features = readonly RunningFeature<unknown>[]
 

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -31,7 +32,7 @@ export function create({ scheduler, clock }: NodeContext): RunningFeature {
         const state = known && (await scheduler.runNow(known.name))
         if (state !== undefined) return rowOf(state)
         throw new CodedError('E_TASK_UNKNOWN', `this node runs no task "${params.name}"`, {
-          hint: '`kairos tasks` lists the tasks',
+          hint: `${kairos('tasks')} lists the tasks`,
         })
       }),
     ],

@@ -5,6 +5,7 @@ import * as dagJson from '@ipld/dag-json'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { equals } from 'uint8arrays/equals'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { decodeBounded } from '../../../protocols/shared/codec.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { sign, verify } from '../../../protocols/shared/signature.ts'
@@ -133,7 +134,7 @@ function withText({ cid, ...entry }: { cid: CID }) {
 
 function invalid(why: string, cause?: unknown): CodedError {
   return new CodedError('E_GLYPH_INVALID', `this is not a glyph: ${why}`, {
-    hint: '`kairos glyph ls` lists the glyphs',
+    hint: `${kairos('glyph ls')} lists the glyphs`,
     cause,
   })
 }

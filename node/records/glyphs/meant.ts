@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import type { Client } from '../../base/cli/client.ts'
@@ -28,7 +29,7 @@ export async function glyphMeant(client: Client, text: string): Promise<string> 
       hint: 'ask a full or light node',
     })
   throw new CodedError('E_INVALID_INPUT', `no glyph is called ${text}`, {
-    hint: '`kairos glyph ls` lists them, and `kairos glyph add --included` adds those that come with Kairos',
+    hint: `${kairos('glyph ls')} lists them, and ${kairos('glyph add --included')} adds those that come with Kairos`,
   })
 }
 

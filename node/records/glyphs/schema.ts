@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { parseCid } from '../../../protocols/shared/content-path.ts'
 import { lineOfText } from '../../base/http/shapes.ts'
 
@@ -44,7 +45,7 @@ function isStoredCid(text: string): boolean {
 const oneLine = (max: number) =>
   lineOfText(max).regex(/\S/, 'is empty').describe(`one line of text, up to ${max} characters`)
 const seconds = z.number().min(0).max(120)
-const cid = z.string().refine(isStoredCid, 'is not a CID in the form that `kairos add` prints')
+const cid = z.string().refine(isStoredCid, `is not a CID in the form that ${kairos('add')} prints`)
 const media = z.looseObject({ name: lineOfText(200).refine(isPlainName, 'is not a plain file name'), cid })
 
 /** The fields that the author writes. Their descriptions appear in the API and in errors. */

@@ -1,4 +1,5 @@
 import { CID } from 'multiformats/cid'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { followedLinks } from '../../files/content/index.ts'
@@ -62,7 +63,7 @@ export function create(node: NodeContext): RunningFeature {
         if (replaces === undefined) return glyphs.add(glyph, share, asker)
         if (share === undefined) return glyphs.update(replaces, glyph, asker)
         throw new CodedError('E_PARAMETER', 'a new version has the audience of the version before', {
-          hint: 'leave out `share`, and change the audience with `kairos glyph share`',
+          hint: `leave out \`share\`, and change the audience with ${kairos('glyph share')}`,
         })
       }),
     ],
@@ -95,7 +96,7 @@ export class Glyphs {
   async add(draft: GlyphDraft, share: GlyphAudience | undefined, asker: Asker): Promise<GlyphDocument> {
     if (draft.signature !== undefined && !isSigned(draft))
       throw new CodedError('E_GLYPH_SIGNATURE', `${draft.name} was changed after its author had signed it`, {
-        hint: 'publish a new version with `kairos glyph update`, or remove its author and signature to add it as your own',
+        hint: `publish a new version with ${kairos('glyph update')}, or remove its author and signature to add it as your own`,
       })
     const glyph = isSigned(draft) ? draft : await this.#sign(draft, draft.version ?? 1)
     const before = await this.#node.operations.pins
@@ -112,7 +113,7 @@ export class Glyphs {
       const reason = await waitForCopy(this.#node.operations.pins, cid, asker.signal)
       if (reason === undefined) return
       throw new CodedError('E_TIMEOUT', `${glyph.name} is added, but no member holds it: ${reason}`, {
-        hint: `keep this node running until \`kairos pin status ${cid}\` shows a copy`,
+        hint: `keep this node running until ${kairos(`pin status ${cid}`)} shows a copy`,
       })
     })
   }
@@ -202,7 +203,7 @@ export class Glyphs {
   /** The mesh may read all that a glyph links to, and the file of a glyph can name any CID. */
   #checkLinks(root: CID, signal: AbortSignal): Promise<void> {
     const hint = (link: CID): string =>
-      `if the mesh may read the linked content, run \`kairos pin add ${link} --share mesh\` first`
+      `if the mesh may read the linked content, run ${kairos(`pin add ${link} --share mesh`)} first`
     return requireNoPrivateLink(this.#node, { root, audience: MESH, hint }, signal)
   }
 

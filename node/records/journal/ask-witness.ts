@@ -9,6 +9,7 @@ import {
   type AddCheckpoint,
   type NoteSignature,
 } from '../../../consensus/tlog/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readUpTo } from '../../../protocols/shared/read-bytes.ts'
@@ -18,8 +19,7 @@ import { keyOfOrigin } from './origin.ts'
 
 const ANSWER_MS = 15_000
 const MAX_ANSWER_BYTES = 65_536
-export const OTHER_PAST_HINT =
-  'check the URL in journal.witnesses, and ask the operator of the witness which head it knows. If this node was restored from an older copy, run `kairos journal renew`'
+export const OTHER_PAST_HINT = `check the URL in journal.witnesses, and ask the operator of the witness which head it knows. If this node was restored from an older copy, run ${kairos('journal renew')}`
 
 /**
  * Asks a witness outside the mesh to sign a head (C2SP tlog-witness).

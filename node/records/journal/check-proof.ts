@@ -3,6 +3,7 @@ import { leafHash } from '../../../consensus/tlog/hashes.ts'
 import { wordOf } from '../../../consensus/tlog/note.ts'
 import { parseProof } from '../../../consensus/tlog/proof-file.ts'
 import { isIncluded } from '../../../consensus/tlog/proofs.ts'
+import { elsewhere, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { keyOfOrigin, parseOrigin } from './origin.ts'
 
@@ -25,7 +26,7 @@ export interface Checked {
 export function checkProof(text: string, file: string): Checked {
   const fail = (what: string): never => {
     throw new CodedError('E_JOURNAL_PROOF', `${file}: ${what}`, {
-      hint: 'create the proof again: `kairos journal prove INDEX -o FILE`',
+      hint: suggest`create the proof again: ${elsewhere('journal prove', ['INDEX', '-o', 'FILE'])}`,
     })
   }
   const parsed = parseProof(text) ?? fail('the file is not a proof of a journal entry, or it is truncated')

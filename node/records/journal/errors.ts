@@ -1,8 +1,9 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { denied, io, refused, unreachable, type ErrorTable } from '../../base/host/error-kinds.ts'
 
 export const ERRORS: ErrorTable = {
   E_JOURNAL_DAMAGED: io(
-    'The journal on this disk is damaged and cannot be repaired; `kairos recover` starts a new one.',
+    `The journal on this disk is damaged and cannot be repaired; ${kairos('recover')} starts a new one.`,
   ),
   E_JOURNAL_EMPTY: refused('The journal has no entry of that time or number.', 404),
   E_JOURNAL_NO_COPY: refused('This node has no copy of that node’s journal.', 404),

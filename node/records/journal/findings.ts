@@ -1,4 +1,5 @@
 // What `kairos doctor` says about a running journal.
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { someOf } from '../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../base/host/findings.ts'
 import { MAX_JOURNALS } from './copies.ts'
@@ -10,7 +11,7 @@ const MAX_WAITING = 10_000
 export const TOO_LARGE = warning(
   'journal limit',
   'the journals exceed journal.max_bytes, although they have been shortened',
-  'raise journal.max_bytes, or begin a new journal with `kairos journal renew`',
+  `raise journal.max_bytes, or begin a new journal with ${kairos('journal renew')}`,
 )
 export const FULL = warning(
   'witness',
@@ -31,7 +32,7 @@ export function checkRewritten(followed: readonly WitnessRow[]): Finding[] {
     bad(
       'witness',
       `a journal of ${someOf(names)} was rewritten: its node signed two conflicting heads`,
-      'ask its operator: the node was restored from an older copy, or its journal was changed; kairos witness ls --json shows both heads',
+      `ask its operator: the node was restored from an older copy, or its journal was changed; ${kairos('witness ls --json', '')} shows both heads`,
     ),
   ]
 }

@@ -1,4 +1,5 @@
 import { parseCheckpoint } from '../../../consensus/tlog/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { peerIdNamed } from '../../mesh/membership/index.ts'
@@ -31,7 +32,7 @@ export class HeldJournals {
     const found = peerIdNamed(members, text) ?? peerIdNamed(await this.#followed(), text)
     if (found !== undefined) return found
     throw new CodedError('E_MEMBER_UNKNOWN', `no known node is called ${text}`, {
-      hint: '`kairos peers` lists the nodes of the mesh',
+      hint: `${kairos('peers')} lists the nodes of the mesh`,
     })
   }
 

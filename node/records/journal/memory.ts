@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import { readEntry, type Entry, type PhaseEntry } from './entries.ts'
 import { valuesOf } from './entry-row.ts'
@@ -72,7 +73,7 @@ export interface Placed {
 export function refuseFuture(time: number, now: number): void {
   if (time <= now + SKEW_MS) return
   throw new CodedError('E_JOURNAL_EMPTY', `${iso(time)} is in the future; the node’s time is ${iso(now)}`, {
-    hint: 'give a past time; `kairos memory now` shows the present',
+    hint: `give a past time; ${kairos('memory now')} shows the present`,
   })
 }
 
@@ -149,7 +150,7 @@ function requireRunning(time: number, last: Entry, next: Entry | undefined, peer
       : `the node was off, asleep or out of reach at ${iso(time)}: its last entry before that is from ${iso(last.t)}`
   const again = next === undefined ? '' : `, and it ran again at ${iso(next.t)}`
   throw new CodedError('E_JOURNAL_EMPTY', `${what}${again}`, {
-    hint: `\`kairos memory ${iso(last.t)}${peer === undefined ? '' : ` --peer ${peer}`}\` shows its last state`,
+    hint: `${kairos(`memory ${iso(last.t)}${peer === undefined ? '' : ` --peer ${peer}`}`)} shows its last state`,
   })
 }
 
@@ -174,7 +175,7 @@ export async function snapshotFrom(
     'E_JOURNAL_EMPTY',
     'the snapshot was not recorded, because the journal is closed or overloaded',
     {
-      hint: 'try again; `kairos doctor` checks the journal',
+      hint: `try again; ${kairos('doctor')} checks the journal`,
     },
   )
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readEntry, type Entry } from './entries.ts'
 import { originOfSource, type HeldJournals } from './held.ts'
@@ -104,7 +105,7 @@ async function placeOf(held: HeldJournals, text: string): Promise<Place> {
       'E_JOURNAL_EMPTY',
       `there is no entry ${index}: this node has ${store.size} entries of that journal`,
       {
-        hint: '`kairos journal ls --peer NODE` lists them; a copy gets new entries after a few seconds',
+        hint: `${kairos('journal ls --peer NODE')} lists them; a copy gets new entries after a few seconds`,
       },
     )
   return { peerId, origin: await originOfSource(source), store, index, time: readEntry(bytes).t }

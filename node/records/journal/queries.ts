@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { READERS, MEMBERS, type QueryDeclaration } from '../../base/host/query-topic.ts'
 import { EVERYBODY } from '../../base/host/member-limit.ts'
 
@@ -26,7 +27,7 @@ export const QUERIES: Record<string, QueryDeclaration> = {
     need: EVERYBODY,
     inLargeMesh: 'known',
     maxRows: 64,
-    rest: '`kairos peers --json` there lists all',
+    rest: `${kairos('peers --json')} there lists all`,
     columns: [
       ['WITNESS', 12, (witness) => witness.at('name').text()],
       ['PEER', 53, (witness) => witness.at('peerId').text()],

@@ -1,4 +1,5 @@
 import { formatProof, TILE_WIDTH, type NoteSignature } from '../../../consensus/tlog/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readEntry, type Entry } from './entries.ts'
 import { rowOf, valueOf } from './entry-row.ts'
@@ -182,7 +183,7 @@ export async function prove(journal: Journal, index: number, { size, signatures 
   const checkpoint = { ...head, note: { ...head.note, signatures: [...head.note.signatures, ...signatures] } }
   if (index >= checkpoint.size)
     throw new CodedError('E_JOURNAL_EMPTY', `there is no entry ${index}: the journal has ${checkpoint.size}`, {
-      hint: '`kairos journal ls` lists them',
+      hint: `${kairos('journal ls')} lists them`,
     })
   const [entry] = await store.read(index)
   if (entry === undefined)

@@ -1,6 +1,7 @@
 import { parseCid } from '../../../consensus/light/index.ts'
 import type { RecoveryRow } from '../../../consensus/light/recovery.ts'
 import { parseProof } from '../../../consensus/tlog/index.ts'
+import { elsewhere, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { readBounded, verifyEpochFile, verifyTrusting, type NodeWord, type TrustFlags } from '../../mesh/chain/index.ts'
 import type { Io } from '../../base/cli/io.ts'
@@ -29,7 +30,7 @@ export interface Fixed {
  */
 export async function verifyFixed(io: Io, proof: string, file: string, flags: TrustFlags): Promise<Fixed> {
   const { checkpoint: head } = parseProof(proof)!
-  const bytes = await readBounded(file, 'name what `kairos journal prove --epoch` wrote')
+  const bytes = await readBounded(file, suggest`name what ${elsewhere('journal prove', ['--epoch'])} wrote`)
   const mesh = parseCid(parseOrigin(head.origin)!.meshId)
   const { epoch, recoveries, trustedNode } = await verifyTrusting(io, flags, { file: bytes, mesh }, (trust) =>
     verifyEpochFile(bytes, trust),
@@ -38,6 +39,6 @@ export async function verifyFixed(io: Io, proof: string, file: string, flags: Tr
   const basis = { ...(recoveries.length > 0 && { recoveries }), ...(trustedNode && { trustedNode }) }
   if (isFixedBy(bytes, head)) return { height, time, power: certificate.power, total: certificate.total, ...basis }
   throw new CodedError('E_JOURNAL_PROOF', `${file}: no report in epoch ${height} names the head of this proof`, {
-    hint: 'create both together: `kairos journal prove INDEX -o FILE --epoch FILE`',
+    hint: suggest`create both together: ${elsewhere('journal prove', ['INDEX', '-o', 'FILE', '--epoch', 'FILE'])}`,
   })
 }

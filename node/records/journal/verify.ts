@@ -1,4 +1,5 @@
 import { parseVerifierKey, wordOf } from '../../../consensus/tlog/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { checkProof } from './check-proof.ts'
 import { readEntry } from './entries.ts'
@@ -36,7 +37,7 @@ export function verifyProof(text: string, file: string, keys: readonly string[] 
         'E_JOURNAL_UNSIGNED',
         `${file}: the proof has no valid signature of the witness ${witness.name}`,
         {
-          hint: 'check the key, or have the proof made again once the witness has signed; `kairos journal head` shows that',
+          hint: `check the key, or have the proof made again once the witness has signed; ${kairos('journal head')} shows that`,
         },
       )
     return ofMesh.includes(parseOrigin(witness.name)?.peerId ?? '') ? [] : [witness.name]

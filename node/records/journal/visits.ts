@@ -1,4 +1,5 @@
 // In a large mesh the witnesses are not connected to the light nodes, so each light node visits two witnesses.
+import { elsewhere, suggest } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { messageOf } from '../../../protocols/shared/errors.ts'
 import { rest } from '../../../protocols/shared/pause.ts'
@@ -81,7 +82,7 @@ export class WitnessVisits {
     const { known = 0, signed = 0 } = this.#last ?? {}
     if (known === 0) return []
     if (signed > 0) return [good('mesh witnesses', `${signed} of ${known} signed the journal at the last visit`)]
-    const remedy = 'run `kairos doctor` on the witnesses: they may be stopped, unreachable or full'
+    const remedy = suggest`run ${elsewhere('doctor')} on the witnesses: they may be stopped, unreachable or full`
     return [warning('mesh witnesses', 'no witness signed the journal at the last visit', remedy)]
   }
 

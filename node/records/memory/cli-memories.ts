@@ -1,5 +1,6 @@
 // `kairos memory ls` and `kairos memory rm`.
 import type { Command } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { confirm } from '../../base/cli/confirm.ts'
 import { noteCut, type Io } from '../../base/cli/io.ts'
@@ -14,8 +15,7 @@ import { formatKept, formatMemories } from './text.ts'
 const USUAL_LIMIT = 100
 
 const KEPT_IN = {
-  journal:
-    'Its text is from before the upgrade of the cell, so it stands in the journal and cannot be erased. `kairos memory` leaves it out.',
+  journal: `Its text is from before the upgrade of the cell, so it stands in the journal and cannot be erased. ${kairos('memory')} leaves it out.`,
   block: 'Its note was shared, so other members may have a copy.',
 }
 
@@ -67,7 +67,7 @@ export function registerList(memory: Command, io: Io): void {
 export function registerForget(memory: Command, io: Io): void {
   const command = memory
     .command('rm')
-    .argument('<cid>', 'the CID of a memory, as `kairos memory ls --all` shows it')
+    .argument('<cid>', `the CID of a memory, as ${kairos('memory ls --all')} shows it`)
     .description('forget a memory: erase its note and record from every node of the cell, and unpin it')
     .option('-y, --yes', 'do not ask')
     .action(async (cid: string, { yes }: { yes?: true }) => {

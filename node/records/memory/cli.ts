@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { advise, type Io } from '../../base/cli/io.ts'
@@ -145,11 +146,11 @@ function registerRecover(memory: Command, io: Io): void {
       if (silent.length > 0) lines.push(`These cells did not answer, and may keep more: ${someOf(silent)}.`)
       if (problems.length > 0) io.exitCode = EXIT.unhealthy
       await io.document(document, () => lines.map((line) => printable(line)).join('\n'))
-      advise(io, '`kairos memory TIME --peer NODE` reads it')
+      advise(io, `${kairos('memory TIME --peer NODE')} reads it`)
       if (reason === null)
         advise(
           io,
-          'A new cell has no copy at a host until you run `kairos memory keep --with CELL --key-file FILE`. Do so with each of your recovery keys.',
+          `A new cell has no copy at a host until you run ${kairos('memory keep --with CELL --key-file FILE')}. Do so with each of your recovery keys.`,
         )
     })
   examples(command, 'kairos memory recover --key-file memory.key')
@@ -160,7 +161,7 @@ async function loadKey(io: Io, file: string): Promise<string> {
   return readKey(io, file).catch((error: unknown) => {
     if (!(error instanceof CodedError) || error.code !== 'E_FOLDER_KEY') throw error
     throw new CodedError('E_MEMORY_KEY', error.message, {
-      hint: 'name the file that `kairos memory keep --key-file` wrote',
+      hint: `name the file that ${kairos('memory keep --key-file')} wrote`,
     })
   })
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { invalid, refused } from '../../base/host/error-kinds.ts'
 import { defineFeature } from '../../base/host/feature.ts'
 
@@ -13,7 +14,7 @@ export const memory = defineFeature({
   errors: {
     E_MEMORY_FORMAT: invalid('The content is neither a snapshot nor a stretch of memory.'),
     E_MEMORY_KEY: refused('The recovery key is missing, or opens no memory.'),
-    E_MEMORY_OFF: refused('The cell does not seal its journals; `kairos memory keep` turns that on.'),
+    E_MEMORY_OFF: refused(`The cell does not seal its journals; ${kairos('memory keep')} turns that on.`),
   },
   peerRoutes: () => import('./peer-routes.ts'),
   limits: { actions: { 'memory.forget': {} } },

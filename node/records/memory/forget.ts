@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { execute, isMemoryPin, pinOf } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { isCid, parseCid } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -71,6 +72,6 @@ async function locate(node: NodeContext, cid: string, signal: AbortSignal) {
 
 function unknown(cid: string): CodedError {
   return new CodedError('E_MEMORY_FORMAT', `${cid} is not a memory of a node of this cell`, {
-    hint: '`kairos memory ls --all` lists the memories with their CIDs',
+    hint: `${kairos('memory ls --all')} lists the memories with their CIDs`,
   })
 }

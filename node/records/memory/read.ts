@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { CID } from 'multiformats/cid'
 import { parseCheckpoint, wordOf } from '../../../consensus/tlog/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { isCid, parseCid } from '../../../protocols/shared/content-path.ts'
 import { encode } from '../../../protocols/shared/dag-cbor.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
@@ -46,7 +47,7 @@ export async function readContent(
   }
   if (block.kind === 'remarks')
     throw new CodedError('E_MEMORY_FORMAT', `${cid} holds the sealed notes and records of memories`, {
-      hint: '`kairos memory ls --all` lists the memories',
+      hint: `${kairos('memory ls --all')} lists the memories`,
     })
   const keys = [...(key === undefined ? [] : parseIdentities(key)), ...(await listCellKeys(node))]
   const listed = block.kind === 'root' ? block.stretches : [{ ...block, stretch: link }]
@@ -86,7 +87,7 @@ async function explainAbsence(node: NodeContext, cid: CID, error: unknown, signa
   const found = await journals.findSnapshot({ cid: `${cid.toV1()}` }, signal).catch(() => undefined)
   if (found === undefined || !journals.isForgotten(memoryKeyOf(found.writer, found.time, found.index))) throw error
   throw new CodedError('E_CONTENT_NOT_FOUND', `${cid} was a memory of ${iso(found.time)}, which is forgotten`, {
-    hint: `\`kairos memory ${iso(found.time)}\` still shows the values of that time`,
+    hint: `${kairos(`memory ${iso(found.time)}`)} still shows the values of that time`,
   })
 }
 

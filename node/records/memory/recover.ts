@@ -2,6 +2,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { cidOf } from '../../../consensus/chain/index.ts'
 import { execute, pinOf } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import { counted } from '../../base/cli/text.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -177,7 +178,7 @@ async function divideByAge(node: NodeContext, all: Listed[], isPinned: boolean, 
   const floor = await predictFloor(node, isPinned, signal)
   const kept = all.filter(({ times }) => times[1] >= floor)
   const problem = isPinned
-    ? `this cell will give up the oldest ${all.length - kept.length} again, unless \`kairos memory keep\` raises --for or --space`
+    ? `this cell will give up the oldest ${all.length - kept.length} again, unless ${kairos('memory keep')} raises --for or --space`
     : 'this node has not kept what is older than its journal.keep_s'
   return { stored: isPinned ? all : kept, dropped: kept.length < all.length ? [problem] : [] }
 }
@@ -215,7 +216,7 @@ async function pinSnapshots(
     const isPinned = pin !== undefined && claimsOn(tree, pin).some(({ by }) => !by.startsWith('host:'))
     if (!isPinned && !writers.has(findWriter(block))) {
       refusals.push(
-        `a snapshot was not pinned, because its signer has no recovered journal; \`kairos pin add ${cid}\` keeps it`,
+        `a snapshot was not pinned, because its signer has no recovered journal; ${kairos(`pin add ${cid}`)} keeps it`,
       )
       continue
     }

@@ -2,6 +2,7 @@ import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
 import { MEMORY_PIN_NAME } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, orUndefined } from '../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
 import { ownWork, type Asker } from '../../base/http/caller.ts'
@@ -53,7 +54,7 @@ export async function readBlock(cid: CID, get: Get): Promise<ReturnType<typeof b
   const block = orUndefined(() => blockCodec.decode(bytes))
   if (block !== undefined) return block
   throw new CodedError('E_MEMORY_FORMAT', `${cid} is not a memory that this release can read`, {
-    hint: '`kairos memory snapshot` and `kairos memory ls` print CIDs of memory',
+    hint: `${kairos('memory snapshot')} and ${kairos('memory ls')} print CIDs of memory`,
   })
 }
 

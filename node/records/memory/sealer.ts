@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import { CID } from 'multiformats/cid'
 import { execute, isMemoryPin, memberOf, pinOf } from '../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../protocols/shared/keyed-lock.ts'
 import type { NodeContext } from '../../base/host/node-context.ts'
@@ -243,7 +244,7 @@ export class Sealer {
       codeOf(failures[0]),
       `the memory is pinned, but not at every host: ${messageOf(failures[0])}`,
       {
-        hint: '`kairos host ls` shows the hosts, and `kairos memory keep --with CELLS` changes them',
+        hint: `${kairos('host ls')} shows the hosts, and ${kairos('memory keep --with CELLS')} changes them`,
       },
     )
   }

@@ -1,4 +1,4 @@
-import { command, suggest } from '../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../protocols/shared/any-signal.ts'
 import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import { counted, humanSize, printable } from '../../base/cli/text.ts'
@@ -73,7 +73,7 @@ export function create(node: NodeContext): RunningFeature<PinnedMemory> {
         await requireFull(node).cellState!.read()
         if (readSettings(node)?.isOn) return seal(signal)
         throw new CodedError('E_MEMORY_OFF', 'this cell does not seal its journals', {
-          hint: 'run `kairos memory keep`',
+          hint: `run ${kairos('memory keep')}`,
         })
       }),
       serve(route.forgetMemory, async ({ params: { cid, dryRun }, signal, asker }) => {

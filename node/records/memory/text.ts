@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { humanDuration, humanSize, list, printable, someOf, table } from '../../base/cli/text.ts'
 import { formatClocks, formatTGlobal } from '../../mesh/chain/index.ts'
 import type { MemoryDocument } from '../journal/index.ts'
@@ -56,7 +57,7 @@ function listState(state: MemoryDocument | MemoryContent, isLong: boolean): Line
     [
       'epoch',
       height && hasPeers
-        ? `${height}; \`kairos epoch show ${height}\` has the T_sync of each node`
+        ? `${height}; ${kairos(`epoch show ${height}`)} has the T_sync of each node`
         : height?.toString(),
     ],
     ['entry', index !== undefined && `${index} of the journal`],
@@ -115,10 +116,10 @@ export function formatMemories(memories: readonly MemoryDocument[], isLong: bool
 
 function formatSealing({ isOn, beginsAfter, spaceBytes }: KeptMemory): string {
   if (isOn) return 'daily'
-  if (beginsAfter !== undefined) return `begins after ${beginsAfter}, or now with \`kairos memory keep\``
+  if (beginsAfter !== undefined) return `begins after ${beginsAfter}, or now with ${kairos('memory keep')}`
   if (spaceBytes === null)
-    return 'not begun; a new cell begins on its second day, and any cell with `kairos memory keep`'
-  return 'off; `kairos memory keep` turns it on'
+    return `not begun; a new cell begins on its second day, and any cell with ${kairos('memory keep')}`
+  return `off; ${kairos('memory keep')} turns it on`
 }
 
 export function formatKept(kept: KeptMemory): string {
@@ -136,7 +137,7 @@ export function formatKept(kept: KeptMemory): string {
     [
       'waiting',
       waiting &&
-        `the entries of ${someOf(waiting)} beyond ${humanSize(SITE_ROUND_BYTES)}; run \`kairos memory seal\` again`,
+        `the entries of ${someOf(waiting)} beyond ${humanSize(SITE_ROUND_BYTES)}; run ${kairos('memory seal')} again`,
     ],
   ])
   const rows = roots.map((root) => [
@@ -156,8 +157,8 @@ export function formatKept(kept: KeptMemory): string {
 }
 
 function formatSnapshots({ snapshots, moreSnapshots = 0 }: KeptMemory): string {
-  if (snapshots === undefined) return '`kairos memory ls` lists them'
+  if (snapshots === undefined) return `${kairos('memory ls')} lists them`
   const count = snapshots.length + moreSnapshots
-  if (count === 0) return 'none; `kairos memory snapshot` takes one'
-  return moreSnapshots === 0 ? String(count) : `${count}; \`kairos memory ls --all\` lists all`
+  if (count === 0) return `none; ${kairos('memory snapshot')} takes one`
+  return moreSnapshots === 0 ? String(count) : `${count}; ${kairos('memory ls --all')} lists all`
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { createClient } from '../../base/cli/client.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { defaultVerb, examples, longFlag, type Register } from '../../base/cli/program.ts'
@@ -58,7 +59,7 @@ function statusText(status: WitnessStatus): string {
   return [
     fault === undefined
       ? `The journal is whole: it has ${size} entries, and ${signers}.`
-      : printable(`The journal was ${fault.kind}: ${fault.text}. \`kairos doctor\` says what to do.`),
+      : printable(`The journal was ${fault.kind}: ${fault.text}. ${kairos('doctor')} says what to do.`),
     ...[earlierFault ?? [], ...problems.filter((one) => one !== fault).map(({ text }) => text)]
       .flat()
       .map((text) => printable(`Note: ${text}.`)),

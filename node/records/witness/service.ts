@@ -5,6 +5,7 @@ import {
   SIZE_TYPE,
   type NoteKey,
 } from '../../../consensus/tlog/index.ts'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../base/host/feature.ts'
 import { bad, good, type Finding } from '../../base/host/findings.ts'
@@ -88,7 +89,7 @@ function checks(logs: WitnessedLogs): Finding[] {
       bad(
         'witness of logs',
         `${rewritten.join(', ')}: the log has signed two heads that cannot both be true`,
-        'tell those who rely on it, and remove it from witness.logs; kairos witness ls --json shows both heads',
+        `tell those who rely on it, and remove it from witness.logs; ${kairos('witness ls --json', '')} shows both heads`,
       ),
     ]
   const signed = all.filter(({ checked }) => checked !== null).length

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { good, warning, type Finding } from '../../base/host/findings.ts'
 import type { Parts } from '../../base/host/node-context.ts'
 
@@ -9,14 +10,16 @@ export function checkReference(node: Parts): Finding[] {
   if (node.reference() === 'mesh') {
     if (isComparable || !node.coherence.isLive) return [good(CHECK, 'the sites are compared with each other')]
     const message = 'the sites are compared with each other, and the signal of this node counts as zero'
-    return [warning(CHECK, message, 'set signal.source to none, and add the sensor with `kairos signal add --chain`')]
+    return [
+      warning(CHECK, message, `set signal.source to none, and add the sensor with ${kairos('signal add --chain')}`),
+    ]
   }
   if (rhythmSites < 2 || node.chain.state.policy.reference !== 'auto') return []
   return [
     warning(
       CHECK,
       'the sites are compared with a fixed oscillator, so the chain does not report a drifting rhythm as locked',
-      'every site needs a signal of `kairos signal add --chain` with the same rhythm; `kairos coherence` lists the sites',
+      `every site needs a signal of ${kairos('signal add --chain')} with the same rhythm; ${kairos('coherence')} lists the sites`,
     ),
   ]
 }

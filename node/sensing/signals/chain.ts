@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
 import { formatOffset } from '../../base/cli/span-text.ts'
@@ -18,13 +19,13 @@ const USUAL: Windows = { emissary: 1, master: 30 }
 export function requireFreeChain({ feed, hasTransducers }: CoherenceService): void {
   if (!hasTransducers)
     throw new CodedError('E_INVALID_INPUT', 'this node runs no transducer, so no signal can feed the chain', {
-      hint: 'run `kairos config set emissary.enabled true` and restart the node, or leave out --chain',
+      hint: `run ${kairos('config set emissary.enabled true')} and restart the node, or leave out --chain`,
     })
   if (feed === undefined) return
   const remedy =
     feed.name === DEFAULT_SIGNAL
-      ? 'run `kairos config set signal.source none` and restart the node'
-      : `run \`kairos signal rm ${feed.name}\``
+      ? `run ${kairos('config set signal.source none')} and restart the node`
+      : `run ${kairos(`signal rm ${feed.name}`)}`
   throw new CodedError('E_SIGNAL_EXISTS', `the signal ${feed.name} already feeds the chain`, {
     hint: `a node has one such signal; leave out --chain, or first ${remedy}`,
   })

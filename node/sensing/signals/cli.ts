@@ -1,4 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
@@ -274,7 +275,9 @@ function settingNamed(flag: string): NonNullable<SignalChange['unset']>[number] 
   if (setting === 'share')
     throw new CodedError('E_USAGE', '--unset does not apply to a share', { hint: 'end the share with --share none' })
   if (setting !== 'name' && Object.hasOwn(addSignal.params.shape, setting ?? '')) return setting as never
-  throw new CodedError('E_USAGE', `a signal has no option ${flag}`, { hint: '`kairos signal set --help` lists them' })
+  throw new CodedError('E_USAGE', `a signal has no option ${flag}`, {
+    hint: `${kairos('signal set --help')} lists them`,
+  })
 }
 
 async function set(io: Io, name: string, { site, unset, ...flags }: AddFlags & SetFlags): Promise<void> {
@@ -330,10 +333,10 @@ async function add(io: Io, name: string, flags: AddFlags): Promise<void> {
   })
   if (url !== null)
     io.note(
-      'Send line protocol with "Authorization: Token TOKEN", or give it to `kairos signal feed`. The token is shown only once.',
+      `Send line protocol with "Authorization: Token TOKEN", or give it to ${kairos('signal feed')}. The token is shown only once.`,
     )
-  else if (flags.oscillator) io.note(`\`kairos signal watch ${name} --beats\` shows its lock and its beats.`)
-  else if (flags.series) io.note(`\`kairos signal series ${name}\` lists the series that have arrived.`)
+  else if (flags.oscillator) io.note(`${kairos(`signal watch ${name} --beats`)} shows its lock and its beats.`)
+  else if (flags.series) io.note(`${kairos(`signal series ${name}`)} lists the series that have arrived.`)
   else io.note(`\`${showCommand(name)}\` shows whether readings arrive.`)
   noteShare(io, name, flags)
   if (keep !== undefined) io.note(keepText(keep, flags))
@@ -388,7 +391,7 @@ function rateArgument(text: string): number {
 }
 
 function listText(signals: readonly SignalComparison[], width: number | undefined): string {
-  if (signals.length === 0) return 'There are no signals. `kairos signal add` adds one.'
+  if (signals.length === 0) return `There are no signals. ${kairos('signal add')} adds one.`
   const rows = signals.map((one) => [
     one.name,
     shapeText(one),

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { isMains } from '../../../protocols/shared/mains.ts'
 import { MAX_SLOTS, STEPPED_BOUND_MS, type Clock, type Slot } from '../../../protocols/signals/index.ts'
@@ -201,7 +202,7 @@ export class NamedSignal implements OwnSignal {
     const { name, mqtt, serial, pmu } = this.settings
     const input = mqtt ? '--mqtt URL' : serial ? `--serial ${serial}` : pmu ? `--pmu ${pmu}` : '--push'
     const usual = Number(this.#maker.baseline.amplitude.toPrecision(3))
-    return `the amplitude is below a tenth of its usual ${usual}; if the sensor was changed, \`kairos signal set ${name} ${input}\` learns a new one`
+    return `the amplitude is below a tenth of its usual ${usual}; if the sensor was changed, ${kairos(`signal set ${name} ${input}`)} learns a new one`
   }
 
   get #clockKind(): Clock {

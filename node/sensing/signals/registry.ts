@@ -1,5 +1,6 @@
 import { hash, randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import { DEFAULT_SIGNAL, MAX_SIGNALS, type Slot } from '../../../protocols/signals/index.ts'
@@ -134,7 +135,7 @@ export class Registry {
     return this.#changes.run(async () => {
       if (this.#inputs.has(name))
         throw new CodedError('E_SIGNAL_EXISTS', `this node already has a signal ${name}`, {
-          hint: `change it with \`kairos signal set ${name}\`, or first run \`kairos signal rm ${name}\``,
+          hint: `change it with ${kairos(`signal set ${name}`)}, or first run ${kairos(`signal rm ${name}`)}`,
         })
       this.#requireRoom()
       this.#requireFreePort(settings)
@@ -243,14 +244,14 @@ export class Registry {
   #requireRoom(): void {
     if (this.#inputs.size + Number(this.own.has(DEFAULT_SIGNAL)) >= MAX_SIGNALS)
       throw new CodedError('E_SIGNAL_LIMIT', `a node can have at most ${MAX_SIGNALS} signals`, {
-        hint: 'remove one with `kairos signal rm`, or add this one to another node',
+        hint: `remove one with ${kairos('signal rm')}, or add this one to another node`,
       })
   }
 
   #requireOwn(name: string): void {
     if (name === DEFAULT_SIGNAL)
       throw new CodedError('E_INVALID_INPUT', 'the configuration defines the signal "default"', {
-        hint: 'run `kairos config set signal.source none` and restart the node',
+        hint: `run ${kairos('config set signal.source none')} and restart the node`,
       })
     if (!this.#inputs.has(name)) throw noSignal(`this node has no signal ${name}`)
   }
@@ -299,7 +300,7 @@ export class Registry {
     const reader = [...this.own.keys()].find((name) => this.settingsOf(name)?.serial === serial)
     if (reader !== undefined)
       throw new CodedError('E_SIGNAL_EXISTS', `the signal ${reader} already reads ${serial}`, {
-        hint: `a port feeds one signal; to change it, first run \`kairos signal rm ${reader}\``,
+        hint: `a port feeds one signal; to change it, first run ${kairos(`signal rm ${reader}`)}`,
       })
   }
 
@@ -394,5 +395,5 @@ function connectAfter(waited: Promise<void>, signal: NamedSignal, open: () => Re
 }
 
 export function noSignal(message: string): CodedError {
-  return new CodedError('E_NO_SIGNAL', message, { hint: '`kairos signal ls` lists the signals' })
+  return new CodedError('E_NO_SIGNAL', message, { hint: `${kairos('signal ls')} lists the signals` })
 }

@@ -1,3 +1,4 @@
+import { elsewhere, kairos, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../protocols/shared/unless-aborted.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
@@ -243,7 +244,7 @@ function warmUpOf(node: NodeContext, settings: SignalSettings): number | undefin
 function unheard(node: NodeContext, name: string): CodedError {
   if (holds(node.membership.self.allow, ['signal.read']))
     return new CodedError('E_NO_SIGNAL', `no reachable node has a signal ${name}`, {
-      hint: `\`kairos signal ls\` lists the signals; another operator must first run \`kairos signal set ${name} --share ${node.membership.self.cell}\``,
+      hint: suggest`${kairos('signal ls')} lists the signals; another operator must first run ${elsewhere('signal set', [name, '--share', node.membership.self.cell], { on: 'cells' })}`,
     })
   const message = `this node has no signal ${name}, and lacks the right signal.read to hear those of other nodes`
   return new CodedError('E_NO_SIGNAL', message, { hint: 'ask a full node' })

@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { unescaped } from '../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { DEFAULT_SIGNAL } from '../../../protocols/signals/index.ts'
@@ -50,8 +51,7 @@ export function changedSettings(before: SignalSettings, { unset = [], ...given }
 export function checkSettings(settings: SignalSettings): void {
   const { name, mqtt, serial, pmu, push = false, rhythmHz, level = false, rateHz, slotS, times } = settings
   const { phases = false } = addImpliedSettings(settings)
-  need(name !== DEFAULT_SIGNAL, 'the configuration defines the signal "default"', 'use `kairos config set signal.…`')
-  need(!RESERVED.includes(name), `${name} is a subcommand of \`kairos signal\``, 'choose another name')
+  checkName(name)
   if (settings.publish !== undefined) checkPublish(settings.publish, mqtt)
   need(
     !settings.onlyLocked || settings.publish !== undefined,
@@ -106,6 +106,15 @@ export function checkSettings(settings: SignalSettings): void {
   need(isEnough, `${rateHz} readings a second cannot show a rhythm of ${rhythmHz} Hz`, hint)
 }
 
+function checkName(name: string): void {
+  need(
+    name !== DEFAULT_SIGNAL,
+    'the configuration defines the signal "default"',
+    `use ${kairos('config set signal.…')}`,
+  )
+  need(!RESERVED.includes(name), `${name} is a subcommand of ${kairos('signal')}`, 'choose another name')
+}
+
 function nameFlag(setting: string): string {
   return setting.replace(/(Hz|Ms|S)$/, '').replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)
 }
@@ -137,7 +146,7 @@ export function parsePmuAddress(address: string): { host: string; port: number }
 /** @throws {CodedError} E_INVALID_INPUT unless the signal can take a stream of samples at this rate */
 export function checkStream({ name, phases, rhythmHz = 0 }: SignalSettings, rateHz: number, hasTimes: boolean): void {
   need(!hasTimes, 'the samples of a stream are counted, and have no times', 'give either times or stream')
-  need(!phases, `the signal ${name} takes phases, not samples`, `run \`kairos signal set ${name} --unset phases\``)
+  need(!phases, `the signal ${name} takes phases, not samples`, `run ${kairos(`signal set ${name} --unset phases`)}`)
   need(rateHz > 2 * rhythmHz, `${rateHz} samples a second cannot show a rhythm of ${rhythmHz} Hz`, 'raise the rate')
 }
 

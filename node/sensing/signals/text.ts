@@ -1,3 +1,4 @@
+import { kairos } from '../../../protocols/shared/advice.ts'
 import { referenceFrequencyText } from '../coherence/index.ts'
 import { spanText, tenths, withPoint } from '../../base/cli/span-text.ts'
 import type { Disturbance } from '../phase/index.ts'
@@ -23,7 +24,7 @@ export const LATER_SUBCOMMANDS: readonly string[] = [
 ]
 
 export function showCommand(name: string): string {
-  return `kairos signal ${LATER_SUBCOMMANDS.includes(name) ? 'show ' : ''}${name}`
+  return kairos(`signal ${LATER_SUBCOMMANDS.includes(name) ? 'show ' : ''}${name}`, '')
 }
 
 export function togetherText(signal: SignalComparison): string {

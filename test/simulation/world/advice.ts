@@ -4,7 +4,7 @@ import { formatCommand, type Action } from '../../../protocols/shared/advice.ts'
 import { Failure } from './failure.ts'
 import { carryOut, findOrder, isReading } from './orders.ts'
 import type { Answer, Complaint, Node, Order } from './types.ts'
-import { explain, isFull, listActions, type World } from './world.ts'
+import { explain, isFull, listActions, runnable, type World } from './world.ts'
 
 /** Nobody acts on a finding that passes within this time. */
 const SECOND_LOOK_MS = 15_000
@@ -22,7 +22,7 @@ const keyOf = ({ node }: Complaint, action: Action): string =>
 
 async function examine(world: World, node: Node): Promise<Complaint[]> {
   const failed = (text: string): Complaint[] => [
-    { node, source: 'run', text: node.lastError?.text ?? text, actions: node.lastError?.actions ?? [] },
+    { node, source: 'run', text: node.lastError?.text ?? text, actions: runnable(node.lastError?.actions) },
   ]
   if (!(await world.start(node))) return failed('the node does not get ready')
   const findings = (await world.get(node, 'doctor'))?.findings
@@ -32,8 +32,8 @@ async function examine(world: World, node: Node): Promise<Complaint[]> {
       ({ ok, remedy, isAdvice, isRisk, waitsFor }) =>
         !ok || (remedy !== undefined && !isAdvice && !isRisk && !waitsFor),
     )
-    .map(({ check, ok, message, remedy, actions = [], stays }) => {
-      return { node, source: check, text: `${message}; ${remedy}`, actions, stays, isWarning: ok }
+    .map(({ check, ok, message, remedy, actions, stays }) => {
+      return { node, source: check, text: `${message}; ${remedy}`, actions: runnable(actions), stays, isWarning: ok }
     })
 }
 

@@ -313,9 +313,11 @@ export function explain({ ok, json, stderr, error }: Answer): string {
   return [json.problems ?? [], json.advice ?? [], ok ? [] : refusal].flat().join(' ')
 }
 
+export const runnable = (actions: Action[] = []): Action[] => actions.filter(({ isMention }) => !isMention)
+
 export function listActions({ json, error }: Answer): Action[] {
   return [json.actions, error?.actions, json.problem?.actions]
-    .flatMap((actions) => actions ?? [])
+    .flatMap((actions) => runnable(actions))
     .map((one) => (one.on === 'validators' && json.line ? { ...one, args: ['--accept', json.line] } : one))
 }
 

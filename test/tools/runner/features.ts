@@ -15,7 +15,7 @@ const ALIASES: Record<string, string[]> = {
   channels: ['ops/push', 'alerts'],
   cluster: ['ipfs-clients'],
   ipfs: ['gateway', 'large-archive'],
-  kubo: ['ipfs-clients', 'kubo-hints'],
+  kubo: ['ipfs-clients'],
   library: ['transports', 'rpc/client'],
   membership: ['admission', 'roster', 'members', 'joining'],
   maintenance: ['upkeep'],

@@ -19,7 +19,7 @@ describe('a feature that fails while a node goes', () => {
   it('counts as a loss, and the others are still asked', async () => {
     const losses = await askFeatures(fail, new AbortController().signal)
     assert.ok(losses.length > 1)
-    assert.deepEqual(losses[0], { code: 'E_DISK_FULL', message: 'no room', remedy: 'make room' })
+    assert.deepEqual(losses[0], { code: 'E_DISK_FULL', message: 'no room', remedy: { text: 'make room', actions: [] } })
   })
 
   it('is no loss that could be given up if the caller has gone', () =>

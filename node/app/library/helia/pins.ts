@@ -1,5 +1,6 @@
 import type { AddOptions, Helia } from '@helia/interface'
 import { CID } from 'multiformats/cid'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
@@ -209,7 +210,10 @@ function refuseWalker(walker: unknown): void {
 
 function refuseOthers(verb: string, { cid, claims = [] }: PinDocument): never {
   const kinds = [...new Set(claims.map(({ kind }) => kind))].join(', ')
-  return unsupported(`${verb} the pin ${cid}, which only others claim (${kinds})`, 'use the commands of `kairos pin`')
+  return unsupported(
+    `${verb} the pin ${cid}, which only others claim (${kinds})`,
+    `use the commands of ${kairos('pin')}`,
+  )
 }
 
 function ignoreUnknown(error: unknown): undefined {

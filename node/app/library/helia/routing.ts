@@ -2,6 +2,7 @@ import type { ContentRouting, PeerInfo, PeerRouting, RoutingOptions } from '@lib
 import { peerIdFromCID } from '@libp2p/peer-id'
 import type { Peer, Router } from '@helia/interface'
 import { sha256 } from 'multiformats/hashes/sha2'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { requireRight } from '../../../base/host/member-limit.ts'
@@ -131,6 +132,6 @@ async function rankRecord(key: Uint8Array, value: Uint8Array): Promise<bigint> {
 
 function unreachable(): CodedError {
   return new CodedError('E_PEER_UNREACHABLE', 'no node that serves the DHT of the mesh has taken the request', {
-    hint: '`kairos peers` shows whether a full node is connected',
+    hint: `${kairos('peers')} shows whether a full node is connected`,
   })
 }

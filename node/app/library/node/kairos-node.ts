@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, isCase } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
@@ -421,7 +422,7 @@ export class KairosNode implements AsyncDisposable {
     } = await this.#client(options).ask(readMemory, { cid })
     if (kind !== 'snapshot')
       throw new CodedError('E_INVALID_INPUT', `${cid} is a ${kind} of sealed journals, and not a single memory`, {
-        hint: 'read it with `kairos memory CID`, or with the method memory.read of `node.routes()`',
+        hint: `read it with ${kairos('memory CID')}, or with the method memory.read of \`node.routes()\``,
       })
     const [peer = name] = Object.keys(signers)
     const kept = await this.memories<Own>({ ...options, peer, from: state.time, to: state.time }).catch(

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { isAbsolute, join, resolve } from 'node:path'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { ALLOCATOR_ENV } from '../../host/allocator.ts'
 import { findHome } from '../names.ts'
@@ -7,7 +8,7 @@ import { runTool } from '../tools.ts'
 import { lingering } from './lingering.ts'
 import { FINAL_EXIT_CODES, firstTwo, order, type Manager, type Service } from './manager.ts'
 
-const MARK = '# Written by `kairos service install`'
+const MARK = `# Written by ${kairos('service install')}`
 const HINT =
   'log in as the user of the node, not through su or sudo; docs/operate/deploy.md has a unit for the whole machine'
 

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { hostname, tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { runTool, windowsTool } from '../tools.ts'
 import { firstTwo, fromXml, order, xmlText, type Manager, type Service } from './manager.ts'
@@ -42,7 +43,7 @@ export function taskScheduler(service: Service): Manager {
       if (await isRegistered()) await order(schtasks, ['/Delete', '/TN', name, '/F'], env, HINT)
     },
     async advice() {
-      const lasting = `run \`kairos stop\`. Then log on at the desktop, or run \`schtasks /Run /TN "${name}"\` while you are logged on there`
+      const lasting = `run ${kairos('stop')}. Then log on at the desktop, or run \`schtasks /Run /TN "${name}"\` while you are logged on there`
       return 'SSH_CONNECTION' in env ? `${ENDS_WITH_SSH} To keep it running, ${lasting}.` : undefined
     },
   }

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { BoundedMap } from '../../../../protocols/shared/bounded.ts'
@@ -39,7 +40,7 @@ export async function find({ cell, barrier }: Context, name: string): Promise<Co
   await barrier()
   const record = collectives.get(cell.tree, name)
   if (record !== undefined) return record
-  throw new CodedError('E_AGENT_UNKNOWN', `there is no collective ${name}`, { hint: 'see `kairos collective ls`' })
+  throw new CodedError('E_AGENT_UNKNOWN', `there is no collective ${name}`, { hint: `see ${kairos('collective ls')}` })
 }
 
 export const membersOf = (name: string, size: number): string[] =>
@@ -108,7 +109,7 @@ async function askAll(context: Context, call: Asking): Promise<route.Verdict> {
   checkMethod(name, settingsOf(record), method)
   if (record.size === 0)
     throw new CodedError('E_AGENT_UNKNOWN', `${name} has no members`, {
-      hint: 'add members with `kairos collective scale`',
+      hint: `add members with ${kairos('collective scale')}`,
     })
   const { answers, missing } = await gather(context, membersOf(name, record.size), call)
   const rank = ({ member, item }: { member: string; item?: number }): number => item ?? Number(member.split('.')[1])

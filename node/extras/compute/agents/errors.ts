@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { failed, invalid, refused, unhealthy, unreachable, type ErrorTable } from '../../../base/host/error-kinds.ts'
 
 export const ERRORS: ErrorTable = {
@@ -14,7 +15,9 @@ export const ERRORS: ErrorTable = {
   E_AGENT_SUSPENDED: refused('The token that started the agent was withdrawn, so the agent waits for an update.'),
   E_AGENT_PAUSED: refused('The agent is paused, so it answers no questions.'),
   E_AGENT_NO_NODE: unhealthy('No node can run the agent.'),
-  E_COLLECTIVE_SCALING: refused('The collective scales by itself; `kairos collective autoscale NAME --off` ends that.'),
+  E_COLLECTIVE_SCALING: refused(
+    `The collective scales by itself; ${kairos('collective autoscale NAME --off')} ends that.`,
+  ),
   E_COLLECTIVE_QUEUE: refused('Messages still wait in the queue of the collective; try again when they are handled.'),
   E_FETCH_FAILED: unreachable('The request that an agent or a function sent out has failed.'),
   E_AGENT_SKILL: invalid('There is no such skill, or it cannot be used in this way.'),

@@ -1,4 +1,5 @@
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { currentMembers } from '../../../mesh/cell/index.ts'
 import { ERRORS } from './errors.ts'
@@ -48,7 +49,7 @@ export async function requireFreeName({ cell, barrier }: Context, name: string):
   await barrier()
   const kind = kindOf()
   if (kind === undefined) return
-  const hint = `use \`kairos ${kind} update\`, or another name`
+  const hint = `use ${kairos(`${kind} update`)}, or another name`
   throw new CodedError('E_AGENT_EXISTS', `the ${kind} ${name} already exists`, { hint })
 }
 
@@ -99,7 +100,9 @@ async function move(context: Context, { name, node }: ParamsOf<typeof route.move
       ? placement.require(settingsOf(agent), agent.owner)
       : members.find((peerId) => peerId === node || nameOfMember(context, peerId) === node)
   if (owner === undefined)
-    throw new CodedError('E_MEMBER_UNKNOWN', `${node} is not a member of the cell`, { hint: 'see `kairos member ls`' })
+    throw new CodedError('E_MEMBER_UNKNOWN', `${node} is not a member of the cell`, {
+      hint: `see ${kairos('member ls')}`,
+    })
   const runsAgents = await context.router.call(owner, { op: 'ping' }, signal)
   const obstacle = runsAgents ? placement.obstacle(owner, settingsOf(agent)) : 'has agents turned off'
   if (obstacle !== undefined) throw new CodedError('E_AGENT_NO_NODE', `${nameOfMember(context, owner)} ${obstacle}`)
@@ -124,7 +127,7 @@ async function retry(context: Context, params: ParamsOf<typeof route.retryFailed
   const chosen = all.filter((one) => id === undefined || one === padded(parseInt(id, 36)))
   if (id !== undefined && chosen.length === 0)
     throw new CodedError('E_INVALID_INPUT', `${name} has no failed message ${id}`, {
-      hint: `\`kairos agent failed ${name}\` lists them`,
+      hint: `${kairos(`agent failed ${name}`)} lists them`,
     })
   for (const one of chosen)
     await context.router.callOwner({ op: 'retry', agent: name, id: one, isDropped }, OWNER_WAIT_MS, signal)

@@ -1,4 +1,5 @@
 import { featureMapKeys } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Actor } from './actor.ts'
 import type { Ports } from './ports.ts'
@@ -89,12 +90,12 @@ export class Host {
     const resident = this.#residents.get(name)
     if (resident !== undefined) return resident
     if (isPaused(this.#init.ports.cell.tree, name))
-      throw new CodedError('E_AGENT_PAUSED', `${name} is paused`, { hint: `run \`kairos agent resume ${name}\`` })
+      throw new CodedError('E_AGENT_PAUSED', `${name} is paused`, { hint: `run ${kairos(`agent resume ${name}`)}` })
     const suspension = record && this.#init.suspensionOf?.(name, record)
     if (suspension === undefined) throw moved(name)
     const [owner, member] = name.split('.')
     throw new CodedError('E_AGENT_SUSPENDED', `${name} is ${suspension}`, {
-      hint: `check its script and grants, and run \`kairos ${member ? 'collective' : 'agent'} update ${owner} FILE\` to resume it`,
+      hint: `check its script and grants, and run ${kairos(`${member ? 'collective' : 'agent'} update ${owner} FILE`)} to resume it`,
     })
   }
 

@@ -1,4 +1,5 @@
 import type { Tree } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { byRanks, certifiedName, rosterOf } from '../../../mesh/cell/index.ts'
 import { agentRecords } from './records.ts'
@@ -100,7 +101,7 @@ export class Placement {
       ({ peerId }) => `${certifiedName(this.#tree, peerId) || peerId} ${this.obstacle(peerId, wishes) ?? 'has it now'}`,
     )
     throw new CodedError('E_AGENT_NO_NODE', `no node can take the agent: ${reasons.join('; ')}`, {
-      hint: '`kairos member ls` shows the members and their labels',
+      hint: `${kairos('member ls')} shows the members and their labels`,
     })
   }
 

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { peerIdFromString } from '@libp2p/peer-id'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
@@ -48,8 +49,8 @@ export class Router {
     if (record !== undefined) return record
     const isCollective = collectives.get(cell.tree, name) !== undefined
     const hint = isCollective
-      ? `use \`kairos collective\`, or name a member such as ${name}.0`
-      : 'see `kairos agent ls`'
+      ? `use ${kairos('collective')}, or name a member such as ${name}.0`
+      : `see ${kairos('agent ls')}`
     throw new CodedError('E_AGENT_UNKNOWN', `there is no agent ${name}`, { hint })
   }
 
@@ -133,7 +134,7 @@ function late(name: string, timeoutMs: number): CodedError {
     'E_TIMEOUT',
     `${name} did not answer within ${timeoutMs / 1000} s, but may still handle the message`,
     {
-      hint: '`kairos agent ls` shows whether it is failing',
+      hint: `${kairos('agent ls')} shows whether it is failing`,
     },
   )
 }

@@ -1,4 +1,5 @@
 import { execute, memberOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
@@ -206,11 +207,13 @@ async function checkAgents(context: Context): Promise<Finding[]> {
   const aside = rows.filter(({ failed }) => failed > 0)
   const findings: Finding[] = []
   const [first, member] = failing[0]?.name.split('.') ?? []
-  const remedy = `see \`kairos agent ls${member === undefined ? '' : ` --collective ${first}`}\``
+  const remedy = `see ${kairos(`agent ls${member === undefined ? '' : ` --collective ${first}`}`)}`
   if (failing.length > 0)
     findings.push(bad('agents', `these agents fail or cannot be reached: ${listed(failing)}`, remedy))
   if (aside.length > 0)
-    findings.push(warning('agents', `messages of ${listed(aside)} were set aside`, 'see `kairos agent failed NAME`'))
+    findings.push(
+      warning('agents', `messages of ${listed(aside)} were set aside`, `see ${kairos('agent failed NAME')}`),
+    )
   if (data.use(context.cell.tree).bytes > 0.8 * 2 ** 25)
     findings.push(warning('agents', 'the state of the agents is close to 32 MiB', 'remove agents that are not needed'))
   const paused = rows.filter(({ state }) => state === 'paused').length

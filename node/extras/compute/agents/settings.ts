@@ -1,4 +1,5 @@
 import { Cron } from 'croner'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { canonicalJson } from '../../../../protocols/shared/canonical-json.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { SMALL_VALUE_BYTES } from './limits.ts'
@@ -54,7 +55,7 @@ export function smallJson(what: string, value: unknown, maxBytes = SMALL_VALUE_B
   const bytes = Buffer.byteLength(text)
   if (bytes <= maxBytes) return text
   throw new CodedError('E_AGENT_TOO_LARGE', `${what} has ${bytes} bytes of JSON, and the limit is ${maxBytes}`, {
-    hint: 'add large data with `kairos add`, and pass its CID',
+    hint: `add large data with ${kairos('add')}, and pass its CID`,
   })
 }
 

@@ -4,6 +4,7 @@ import { deflateRaw, inflateRawSync } from 'node:zlib'
 import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { secretsOf, type CellState } from '../../../mesh/cell/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -62,7 +63,7 @@ export class Store {
         'E_AGENT_TOO_LARGE',
         'an agent’s script may have at most 4 MiB, and 512 KiB when compressed',
         {
-          hint: 'add data with `kairos add`, and read it with the skill cat',
+          hint: `add data with ${kairos('add')}, and read it with the skill cat`,
         },
       )
     const vault = await this.vault()

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { MAX_SCRIPT_BYTES } from '../sandbox/index.ts'
 import { MAX_ASSETS } from './limits.ts'
@@ -31,7 +32,7 @@ export function readAssets(root: string, onPath: (path: string) => void = () => 
     if ((leftBytes -= statSync(join(root, name)).size) < 0 || files.length === MAX_ASSETS)
       throw invalid(
         `${root} has more than 4 MiB or ${MAX_ASSETS} files`,
-        'add large files with `kairos add`, and serve them through the gateway',
+        `add large files with ${kairos('add')}, and serve them through the gateway`,
       )
     const bytes = readFileSync(join(root, name))
     files.push([name, isUtf8(bytes) ? { text: bytes.toString() } : { base64: bytes.toString('base64') }])

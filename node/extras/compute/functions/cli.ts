@@ -1,4 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { createClient } from '../../../base/cli/client.ts'
@@ -170,7 +171,7 @@ function registerDeploy(parent: Command, io: Io): void {
           ...(allow !== undefined && { allow: allow || [] }),
         })
         await io.document(version, () => publishedText(version))
-        io.note(`\`kairos function url ${name}\` prints its address`)
+        io.note(`${kairos(`function url ${name}`)} prints its address`)
       },
     )
   examples(

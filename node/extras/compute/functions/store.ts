@@ -4,6 +4,7 @@ import { deflateRaw, inflateRaw } from 'node:zlib'
 import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
@@ -68,7 +69,7 @@ export class Store {
         'E_INVALID_INPUT',
         'a function with its assets may have at most 4 MiB, and 1 MiB when compressed',
         {
-          hint: 'add data with `kairos add`, and read it with the skill cat or through the gateway',
+          hint: `add data with ${kairos('add')}, and read it with the skill cat or through the gateway`,
         },
       )
     const bundle = randomBytes(12).toString('hex')

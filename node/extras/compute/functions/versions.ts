@@ -1,6 +1,7 @@
 // Deploys, rolls back and removes functions.
 import { randomUUID } from 'node:crypto'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import { checkGrant, rightText } from '../../../base/http/right-list.ts'
@@ -41,7 +42,7 @@ function merged(
     throw invalid(`the script has no file ${script.main}`, 'name one of its files in main')
   const unknown = unset.find((key) => !Object.hasOwn({ ...before?.env, ...before?.secrets, ...before?.kv }, key))
   if (unknown !== undefined)
-    throw invalid(`the function has no variable or secret ${unknown}`, 'see `kairos function ls --json`')
+    throw invalid(`the function has no variable or secret ${unknown}`, `see ${kairos('function ls --json')}`)
   const gone = new Set([...unset, ...Object.keys({ ...env, ...secrets, ...kv })])
   const kept = (values: Record<string, string> = {}) =>
     Object.fromEntries(Object.entries(values).filter(([key]) => !gone.has(key)))
@@ -74,7 +75,7 @@ export class Versions {
     if (!isStale) await cell.read()
     const all = versionsOf(cell.tree, name)
     if (all.length > 0) return all
-    throw new CodedError('E_FUNCTION_UNKNOWN', `there is no function ${name}`, { hint: 'see `kairos function ls`' })
+    throw new CodedError('E_FUNCTION_UNKNOWN', `there is no function ${name}`, { hint: `see ${kairos('function ls')}` })
   }
 
   suspensionOf({ token, tokenSigner }: Settings): string | undefined {
@@ -128,7 +129,7 @@ export class Versions {
         'E_FUNCTION_UNKNOWN',
         `${name} has no ${wanted === undefined ? 'earlier version' : `version ${wanted}`}`,
         {
-          hint: `see \`kairos function history ${name}\``,
+          hint: `see ${kairos(`function history ${name}`)}`,
         },
       )
     const { number: from, time: _, ...contents } = earlier

@@ -3,6 +3,7 @@ import { lstat, mkdir, readdir, readlink, realpath, symlink, writeFile } from 'n
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { StringDecoder } from 'node:string_decoder'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { readBytes } from '../../../base/cli/read-text.ts'
 import { printableLines } from '../../../base/cli/text.ts'
@@ -27,7 +28,7 @@ class LocalSource implements Source {
 
   async input(name: string, path: string, io: Io): Promise<InputEntry> {
     if (!(await isLocal(path)))
-      throw invalid(`--local reads only local files, not ${path}`, 'fetch it with `kairos get`')
+      throw invalid(`--local reads only local files, not ${path}`, `fetch it with ${kairos('get')}`)
     const real = path === '-' ? undefined : await realpath(path).catch(() => {})
     const stats = real === undefined ? undefined : await lstat(real)
     if (stats?.isFile() || stats?.isDirectory()) return this.#entry(name, real!)

@@ -1,6 +1,7 @@
 import { basename } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { Option, type Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../../base/cli/client.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
@@ -110,7 +111,7 @@ function requestOf(program: string, args: string[], flags: Flags): JobRequest {
   const message =
     issue.code === 'invalid_key' ? `"${String(issue.path[1])}": ${issue.issues[0]!.message}` : issue.message
   const field = String(issue.path[0])
-  throw invalid(printable(`${FLAG_OF[field] ?? `--${field}`}: ${message}`), 'see `kairos job run --help`')
+  throw invalid(printable(`${FLAG_OF[field] ?? `--${field}`}: ${message}`), `see ${kairos('job run --help')}`)
 }
 
 async function uploaded(client: Client, io: Io, request: JobRequest): Promise<{ request: JobRequest; keep: string[] }> {
@@ -133,7 +134,7 @@ async function ended(client: Client, io: Io, submitted: JobDocument): Promise<Jo
     }
   } catch (error) {
     const fate = codeOf(error) === 'E_UNAUTHORIZED' ? 'is cancelled if the token was revoked' : 'goes on'
-    advise(io, `the job ${fate}; see \`kairos job status ${job.id}\``)
+    advise(io, `the job ${fate}; see ${kairos(`job status ${job.id}`)}`)
     throw error
   }
   return { ...job, isRemembered: submitted.isRemembered === true }
@@ -224,7 +225,7 @@ export function registerRun(job: Command, io: Io): void {
     const request = requestOf(program, args, flags)
     if (flags.local) return (await import('./cli-local.ts')).runLocally(io, request, flags.output)
     if (flags.output !== undefined)
-      throw invalid('--output needs --local', 'save a result with `kairos get RESULT/out`')
+      throw invalid('--output needs --local', `save a result with ${kairos('get RESULT/out')}`)
     return runInCell(io, request, flags)
   })
   const plan = jobFlags(job.command('plan')).description('say where a job would run, and why')

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { widthOf, type Io } from '../../../base/cli/io.ts'
@@ -59,7 +60,7 @@ function registerNew(job: Command, io: Io): void {
     })
     const word = shellWord(file)
     await io.document({ file }, () =>
-      printable(`wrote ${file}; try: kairos job run --local ${word} --input book=${word}`),
+      printable(`wrote ${file}; try: ${kairos(`job run --local ${word} --input book=${word}`, '')}`),
     )
   })
 }

@@ -1,6 +1,7 @@
 import { text } from 'node:stream/consumers'
 import { z } from 'zod'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -36,7 +37,7 @@ function find({ node, jobStore }: Parts, id: string): Entry {
   const [first, second] = jobs.keys(node.cellState!.tree, id)
   if (first !== undefined && second === undefined) return jobStore.get(first)!
   const message = first === undefined ? `the cell has no job ${id}` : `several jobs begin with ${id}`
-  throw new CodedError('E_JOB_UNKNOWN', message, { hint: '`kairos job ls -l` lists the jobs' })
+  throw new CodedError('E_JOB_UNKNOWN', message, { hint: `${kairos('job ls -l')} lists the jobs` })
 }
 
 function findReadable(parts: Parts, caller: Caller, id: string): Entry {

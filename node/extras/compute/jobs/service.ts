@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -44,7 +45,7 @@ function checks(parts: Parts): Finding[] {
   if (job === undefined) return [good('jobs', `${jobStore.open().length} waiting or running`)]
   const problem = disputed ? 'has a disputed result' : 'has waited for over 10 minutes'
   const message = `a job ${problem}: ${documentOf(parts, job).reason}`
-  return [warning('jobs', message, `look at \`kairos job status ${job.id}\``)]
+  return [warning('jobs', message, `look at ${kairos(`job status ${job.id}`)}`)]
 }
 
 /** Returns the listener that publishes and counts the ends of jobs. */

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import * as dagCbor from '@ipld/dag-cbor'
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { isNamed, parsePath } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -59,7 +60,7 @@ function checkedTerms(node: NodeContext, request: Request, held: Terms['held']):
 async function requireLendable(node: NodeContext, root: CID, signal: AbortSignal): Promise<void> {
   if ((await sharingRisk(node, `${root}`, signal)) === undefined) return
   const hint = (link: CID): string =>
-    `check it with \`kairos ls ${root}\`; to give them ${link} too, fetch the input with \`kairos get\` and name the files`
+    `check it with ${kairos(`ls ${root}`)}; to give them ${link} too, fetch the input with ${kairos('get')} and name the files`
   await requireNoPrivateLink(node, { root, audience: otherCells(node), hint }, signal)
 }
 
@@ -84,7 +85,10 @@ export async function submissionOf(
     if (request.operators > 1) await requireLendable(node, root, signal)
     // No member could decode a job with a longer CID once it is agreed.
     if (cid.length <= MAX_CID_LENGTH) return cid
-    throw invalid(`a CID in a job may have at most ${MAX_CID_LENGTH} characters`, 'add the content with `kairos add`')
+    throw invalid(
+      `a CID in a job may have at most ${MAX_CID_LENGTH} characters`,
+      `add the content with ${kairos('add')}`,
+    )
   }
   const { args, env, after, memoryBytes, outputBytes, fuel, whenLocked } = request
   const given = Object.entries(request.inputs)

@@ -1,5 +1,6 @@
 // What the node and the command share to classify rows.
 import type { z } from 'zod'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import { MAX_PARAMETERS, widthOf } from './formats.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -23,7 +24,7 @@ export async function readClassifier(
 ): Promise<Classifier> {
   if (format !== 'softmax')
     throw new CodedError('E_MODEL_INPUT', `${name} is a model of the format ${format}, which cannot classify rows`, {
-      hint: '`model predict` takes the softmax models that `kairos learn` trains',
+      hint: `\`model predict\` takes the softmax models that ${kairos('learn')} trains`,
     })
   const corrupt = () => new CodedError('E_MODEL_CORRUPT', `${name} has no valid ${ABOUT} and ${WEIGHTS}`)
   async function readFile(path: string): Promise<Buffer> {

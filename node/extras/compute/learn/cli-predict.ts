@@ -1,4 +1,5 @@
 import { Option } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
@@ -21,7 +22,7 @@ async function predictionsOf(io: Io, model: string, csv: string, { local, encryp
 export const register: Register = (model, io) => {
   const command = model
     .command('predict')
-    .description('classify the rows of a CSV file with a model from `kairos learn`; prints class and probability')
+    .description(`classify the rows of a CSV file with a model from ${kairos('learn')}; prints class and probability`)
     .argument('<model>', 'name of the model')
     .argument('<file>', 'CSV file with a header, or - for standard input')
     .option('--local', 'fetch the model and predict on this machine, so that the node gets no row')

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { parseDocument, visit } from 'yaml'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { createClient } from '../../../base/cli/client.ts'
@@ -92,7 +93,7 @@ function addPropose(learn: Command, io: Io): void {
         )
       advise(
         io,
-        `The plan starts when all operators, you included, have run \`kairos learn join ${plan.cid} --data NAME\`.`,
+        `The plan starts when all operators, you included, have run ${kairos(`learn join ${plan.cid} --data NAME`)}.`,
       )
     })
   examples(command, 'kairos learn propose plan.yaml --with beta,gamma,delta')
@@ -155,7 +156,7 @@ function addStatus(learn: Command, io: Io): void {
       if (wait && plans.length === 1 && plans[0]!.state === 'offered')
         advise(
           io,
-          'There is nothing to wait for, because this node has not joined the plan. Run `kairos learn join` first.',
+          `There is nothing to wait for, because this node has not joined the plan. Run ${kairos('learn join')} first.`,
         )
     })
   examples(command, 'kairos learn status', 'kairos learn status digits --wait')

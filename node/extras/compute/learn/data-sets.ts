@@ -5,6 +5,7 @@ import { isAbsolute } from 'node:path'
 import * as dagCbor from '@ipld/dag-cbor'
 import { execute } from '../../../../consensus/cell-state/index.ts'
 import type { Settings } from './formats.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
@@ -160,13 +161,13 @@ export class DataSets {
         'E_BUDGET_FROZEN',
         `the budget of ${name} is frozen, because the cell was restored or recovered`,
         {
-          hint: `add up what its plans have spent, then run \`kairos data confirm ${name} --spent EPSILON\``,
+          hint: `add up what its plans have spent, then run ${kairos(`data confirm ${name} --spent EPSILON`)}`,
         },
       )
     if (isAffordable(limit, spent, price)) return
     if (price === null)
       throw new CodedError('E_BUDGET_SPENT', `the plan has no differential privacy, and ${name} has a budget`, {
-        hint: `if its rows need no protection, run \`kairos data add ${name} FILE --budget unlimited\``,
+        hint: `if its rows need no protection, run ${kairos(`data add ${name} FILE --budget unlimited`)}`,
       })
     const left = {
       epsilon: Math.max(0, limit!.epsilon - spent.epsilon),
@@ -174,7 +175,7 @@ export class DataSets {
     }
     const text = (cost: Cost): string => `ε = ${privacyOf(cost).epsilon}, δ = ${privacyOf(cost).delta}`
     throw new CodedError('E_BUDGET_SPENT', `the plan costs ${text(price)}, and ${name} has ${text(left)} left`, {
-      hint: 'ask for a cheaper plan, or raise the budget with `kairos data add`',
+      hint: `ask for a cheaper plan, or raise the budget with ${kairos('data add')}`,
     })
   }
 
@@ -187,7 +188,7 @@ export class DataSets {
     const local = this.#local.get(name)
     if (local !== undefined && !local.isRemoved) return local
     throw new CodedError('E_DATA_UNKNOWN', `this node has no data set ${name}`, {
-      hint: 'see `kairos data ls`, or add it with `kairos data add`',
+      hint: `see ${kairos('data ls')}, or add it with ${kairos('data add')}`,
     })
   }
 

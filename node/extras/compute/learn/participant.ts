@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import * as dagCbor from '@ipld/dag-cbor'
 import type { PeerId } from '@libp2p/interface'
 import { execute } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { peerOf } from '../../../../protocols/shared/peer-of-key.ts'
@@ -139,7 +140,7 @@ export class Participant {
   #requireOpen(id: string): void {
     if (this.runs.has(id) || consents.get(this.#cell.tree, id) !== undefined)
       throw new CodedError('E_PLAN_JOINED', 'this cell has already joined the plan', {
-        hint: 'see `kairos learn status`',
+        hint: `see ${kairos('learn status')}`,
       })
     if ((this.plans.all.get(id)?.expiresMs ?? 0) < this.#node.clock.latest())
       throw new CodedError('E_PLAN_ENDED', 'the deadline for joining the plan has passed')

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { PeerId } from '@libp2p/interface'
 import { cidOf, faultOf, planCodec, settingsSchema, type Plan, type Settings } from './formats.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
@@ -55,7 +56,7 @@ export class Plans {
     const found = this.all.has(text) ? [text] : [...this.all].filter(isMeant).map(([id]) => id)
     if (found.length > 0) return found
     throw new CodedError('E_PLAN_UNKNOWN', `this node knows no plan ${text}`, {
-      hint: 'see `kairos learn status`; an offer arrives once the proposer’s node can reach this one',
+      hint: `see ${kairos('learn status')}; an offer arrives once the proposer’s node can reach this one`,
     })
   }
 

@@ -1,4 +1,5 @@
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { includesCell, joinAudiences, type Audience } from '../../../base/host/audience.ts'
@@ -68,7 +69,7 @@ export class Catalog {
     const [current] = await this.#history(name)
     if (current === undefined || this.#metadata(name) !== undefined) return current?.cid
     throw new CodedError('E_MODEL_NAME', `${name} is the name of content that is not a model`, {
-      hint: `choose another --name, or free it with \`kairos name rm ${name}\``,
+      hint: `choose another --name, or free it with ${kairos(`name rm ${name}`)}`,
     })
   }
 

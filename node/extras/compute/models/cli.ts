@@ -1,4 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
@@ -43,7 +44,7 @@ export const register: Register = (program, io) => {
     text: modelText,
   })
   routeVerb(model, io, route.showModelHistory, {
-    description: 'list the versions of a model; `kairos name set NAME CID` goes back to one',
+    description: `list the versions of a model; ${kairos('name set NAME CID')} goes back to one`,
     examples: ['kairos model history smol -l'],
     isTable: true,
     text: historyText,

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
@@ -182,7 +183,7 @@ export class Pool {
         'E_MODEL_MEMORY',
         `${name} needs ${humanSize(bytes)}, but all models together may use only ${humanSize(memoryBytes)}`,
         {
-          hint: 'raise models.memory_bytes, or use a smaller version from `kairos model quantize`',
+          hint: `raise models.memory_bytes, or use a smaller version from ${kairos('model quantize')}`,
         },
       )
     const idle = [...this.#entries.values()].filter(({ queue }) => queue.used === 0).sort((a, b) => a.usedAt - b.usedAt)

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { ParamsOf } from '../../../base/http/route.ts'
 import type { Disk } from './disk.ts'
@@ -27,7 +28,7 @@ export async function quantize(
     })
   if (/^[IT]?Q/.test(quantisation ?? ''))
     throw new CodedError('E_MODEL_INPUT', `${parent.name} is already quantised as ${quantisation}`, {
-      hint: 'quantise its F32, F16 or BF16 version, which `kairos model history` may list',
+      hint: `quantise its F32, F16 or BF16 version, which ${kairos('model history')} may list`,
     })
   const program = installed.llama('llama-quantize')
   if (program === undefined)

@@ -1,4 +1,5 @@
 import { buffer } from 'node:stream/consumers'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { unlessAborted } from '../../../../protocols/shared/unless-aborted.ts'
 import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
@@ -117,6 +118,6 @@ async function storeFiles(importer: Importer, files: NewModel['files']): Promise
 
 export function noModel(name: string): CodedError {
   return new CodedError('E_NO_MODEL', `there is no model called ${name}`, {
-    hint: '`kairos model ls` lists the models, and `kairos model pull` adds one',
+    hint: `${kairos('model ls')} lists the models, and ${kairos('model pull')} adds one`,
   })
 }

@@ -1,11 +1,12 @@
 import { z } from 'zod'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { manifestSchema } from './manifest.ts'
 
 export const MAX_INPUTS = 2048
 /** The task of a voice, as Hugging Face calls it. */
 export const SPEECH_TASK = 'text-to-speech'
-export const PULL_VOICE = 'kairos model pull rhasspy/piper-voices --file en_US-ljspeech-medium --name voice'
+export const PULL_VOICE = kairos('model pull rhasspy/piper-voices --file en_US-ljspeech-medium --name voice', '')
 export const EFFORTS = ['none', 'low', 'medium', 'high'] as const
 const count = z.int().min(0)
 

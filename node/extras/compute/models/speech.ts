@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { Sound } from './audio.ts'
 import type { Inference } from './inference.ts'
@@ -17,7 +18,7 @@ export async function speak(
   const { origin, messages } = await inference.run(name, job, signal).catch((error: unknown) => {
     if (codeOf(error) !== 'E_NO_MODEL') throw error
     throw new CodedError('E_NO_MODEL', `there is no voice called ${name}`, {
-      hint: `\`kairos model ls\` lists the models, and \`${PULL_VOICE}\` adds a voice`,
+      hint: `${kairos('model ls')} lists the models, and \`${PULL_VOICE}\` adds a voice`,
     })
   })
   const parts: Buffer[] = []

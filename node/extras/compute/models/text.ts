@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { humanSize, list, table } from '../../../base/cli/text.ts'
 import { sizeOf } from './manifest.ts'
@@ -7,7 +8,7 @@ const ENGINES: Record<string, string> = { gguf: 'llama-server', onnx: 'ONNX Runt
 const sizeText = (size: number | null): string => (size === null ? '-' : humanSize(size))
 
 export function modelsText({ models }: { models: ModelRow[] }, width: number | undefined): string {
-  if (models.length === 0) return 'The cell has no models. Add one with `kairos model pull OWNER/MODEL`.'
+  if (models.length === 0) return `The cell has no models. Add one with ${kairos('model pull OWNER/MODEL')}.`
   const rows = models.map(({ name, task, format, quantisation, size, cid }) => [
     name,
     task ?? '-',

@@ -1,4 +1,5 @@
 import { Option } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { styled, advise, colours, noteCut, type Io } from '../../../base/cli/io.ts'
@@ -43,7 +44,7 @@ function indexText(index: IndexDocument, width: number | undefined): string {
 function explain(io: Io, answer: SearchDocument, { offset = 0, within }: Asked): void {
   const { hits, more, searched, skipped, complete, corrected, notice } = answer
   const unread =
-    skipped === 0 ? '' : `; the text of ${counted(skipped, 'file')} was skipped (see \`kairos search --status\`)`
+    skipped === 0 ? '' : `; the text of ${counted(skipped, 'file')} was skipped (see ${kairos('search --status')})`
   const found = hits.length > 0 ? counted(hits.length, 'hit') : offset > 0 ? 'no further hits' : 'nothing found'
   advise(io, `${found} among ${counted(searched, 'item')}${unread}`)
   if (corrected) io.note('no word matched as typed, so words that differ by one letter were searched')
@@ -75,7 +76,7 @@ export const register: Register = (program, io) => {
     const isSearch = words.length > 0 || FILTERS.some((name) => command.getOptionValueSource(name) === 'cli')
     if ((given.status ?? given.deleteIndex ?? false) === isSearch)
       throw new CodedError('E_USAGE', 'give either a query or a filter, or --status, or --delete-index', {
-        hint: 'for example: kairos search "how do I restore a backup"',
+        hint: `for example: ${kairos('search "how do I restore a backup"', '')}`,
       })
     if ((given.from ?? 0) > (given.to ?? Infinity))
       throw new CodedError('E_USAGE', '--from is later than --to', { hint: 'for example: --from 30d --to 7d' })

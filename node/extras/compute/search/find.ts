@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
 import type { Slice } from '../../../base/host/idle.ts'
 import type { Caller } from '../../../base/http/caller.ts'
@@ -199,7 +200,7 @@ function noticeFor(caller: Caller, index: SearchIndex, aboutModel: string | null
   if (needs.every((action) => caller.refusal?.(action) !== undefined))
     return `a token finds only what it may read; it needs some of ${needs.join(', ')}`
   if (aboutModel === null || index.meaning.model === undefined) return aboutModel
-  return 'only words were searched; `kairos search --status` tells the operator why'
+  return `only words were searched; ${kairos('search --status')} tells the operator why`
 }
 
 export async function find(index: SearchIndex, request: Request): Promise<SearchDocument> {

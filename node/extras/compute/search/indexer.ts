@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import type { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { reasonOf, type Meaning, type Model } from './meaning.ts'
 import type { Pace } from './pace.ts'
@@ -132,7 +133,7 @@ export class Indexer {
           const vectors = await meaning.vectors(model, texts, isLocal, signal)
           const stride = entries.flatMap((entry) => entry.vectors).find(Boolean)?.length ?? vectors[0]!.length
           if (vectors.some(({ length }) => length !== stride))
-            throw new Error(`the size of ${model.name}’s vectors has changed; run \`kairos search --delete-index\``)
+            throw new Error(`the size of ${model.name}’s vectors has changed; run ${kairos('search --delete-index')}`)
           for (const [index, { entry, slot }] of batch.entries()) entry.vectors[slot] = vectors[index]
           await pace.rest(performance.now() - begunAt, signal)
         }, signal)

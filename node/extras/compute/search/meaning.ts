@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -5,7 +6,7 @@ import { models } from '../models/index.ts'
 import type { Catalog } from './sources/catalog.ts'
 import { pack, Probe } from './store/vectors.ts'
 
-const INSTALL = 'kairos model pull Xenova/all-MiniLM-L6-v2 --name minilm'
+const INSTALL = kairos('model pull Xenova/all-MiniLM-L6-v2 --name minilm', '')
 const LIST_TIMEOUT_MS = 10_000
 const RELIST_MS = 60_000
 const QUERY_TIMEOUT_MS = 10_000
@@ -45,7 +46,7 @@ export class Meaning {
   get notice(): string | null {
     if (this.model !== undefined || this.#wanted === 'none') return null
     if (this.#wanted === undefined) return `to search by meaning too, run \`${INSTALL}\``
-    return `the cell has no model ${this.#wanted}, which search.model names; \`kairos model ls\` lists the models`
+    return `the cell has no model ${this.#wanted}, which search.model names; ${kairos('model ls')} lists the models`
   }
 
   /** Asks the registry only if the cell's models have changed, so that a cell without models never loads it. */

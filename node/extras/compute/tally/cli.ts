@@ -1,4 +1,5 @@
 import { InvalidArgumentError, type Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
@@ -72,7 +73,7 @@ export const register: Register = (program, io) => {
     examples: ['kairos tally open incidents --counters phishing,malware --trustees beta,gamma'],
     meant: async (given) => ({ ...given, days: open.getOptionValue('for') }),
     text: ({ name, counters }) =>
-      io.flags.quiet ? name : `${name} is open; any node can run \`kairos tally add ${name} ${counters[0]}=NUMBER\``,
+      io.flags.quiet ? name : `${name} is open; any node can run ${kairos(`tally add ${name} ${counters[0]}=NUMBER`)}`,
   })
   open.option('--for <duration>', 'delete the tally after this long; 30d by default', daysArgument)
   addAdd(tally, io)

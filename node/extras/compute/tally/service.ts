@@ -1,4 +1,5 @@
 import { peerIdFromString } from '@libp2p/peer-id'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { servePeer } from '../../../base/http/peer-route.ts'
@@ -33,7 +34,7 @@ export function create(node: NodeContext): RunningFeature<Trusteeship> {
       listLosses: () =>
         listOpen().map((name) => ({
           message: `the tally ${name} cannot be closed without ${node.membership.self.name}`,
-          remedy: `have its opener run \`kairos tally close ${name}\``,
+          remedy: `have its opener run ${kairos(`tally close ${name}`)}`,
         })),
     },
     handlers: [

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { advise } from '../../../base/cli/io.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
@@ -26,7 +27,7 @@ export const register: Register = (program, io) => {
     meant: async ({ path }, client) => ({ path: await contentMeant(client, path) }),
     text: ({ url, isStable }) => {
       if (!isStable)
-        advise(io, 'a name that you publish with `kairos name publish` has an address that survives changes')
+        advise(io, `a name that you publish with ${kairos('name publish')} has an address that survives changes`)
       return url
     },
   })

@@ -1,6 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { featureMapHasEntries } from '../../../../consensus/cell-state/index.ts'
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { isNamed, parsePath } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { counted } from '../../../base/cli/text.ts'
@@ -108,7 +108,7 @@ function refuseOff({ cellState }: NodeContext): never {
     hint:
       cellState === undefined
         ? 'run the command on a full node that has a gateway, because only full nodes know which pins are public'
-        : 'run `kairos config set gateway.port 8080`, and restart the node',
+        : `run ${kairos('config set gateway.port 8080')}, and restart the node`,
   })
 }
 
@@ -119,7 +119,7 @@ async function findUrls(node: NodeContext, config: GatewayConfig, access: Access
   const isStable = address !== undefined && (access.servesAll || (await access.versionOf(address)) !== undefined)
   if (!isStable && !access.servesAll && !(await access.isPublic(root)))
     throw new CodedError('E_NOT_PUBLIC', `${root} is not public, so the gateway does not serve it`, {
-      hint: `to let anybody read it, run \`kairos pin add ${root} --public\`; \`kairos gateway ls\` lists what is public`,
+      hint: `to let anybody read it, run ${kairos(`pin add ${root} --public`)}; ${kairos('gateway ls')} lists what is public`,
     })
   return { ...urlsOf(config, isStable ? address : root, segments), isStable }
 }

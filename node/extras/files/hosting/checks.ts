@@ -1,5 +1,14 @@
 import type { Tree } from '../../../../consensus/cell-state/index.ts'
-import { command, joinAdvice, phrase, suggest, type Action, type Advice } from '../../../../protocols/shared/advice.ts'
+import {
+  command,
+  elsewhere,
+  joinAdvice,
+  kairos,
+  phrase,
+  suggest,
+  type Action,
+  type Advice,
+} from '../../../../protocols/shared/advice.ts'
 import { reportsStaleHead } from '../../../../protocols/shared/released-texts.ts'
 import { counted, humanDuration, humanSize, printable } from '../../../base/cli/text.ts'
 import { advice, bad, good, lasting, warning, type Finding } from '../../../base/host/findings.ts'
@@ -21,7 +30,7 @@ const DAY_MS = 24 * HOUR_MS
 
 function adviseMerge(subject: string): Advice {
   const id = subject.slice('folder:'.length).slice(0, 12)
-  return suggest`An owner of the folder must merge the host’s version. Start the owner’s device, and join the folder there if necessary. If the host still refuses, ${command('folder status', [id], { on: 'nodes' })} there says what to do. If no owner is left, remove the lost ones with \`kairos member rm\`, and follow the finding “folder owners”.`
+  return suggest`An owner of the folder must merge the host’s version. Start the owner’s device, and join the folder there if necessary. If the host still refuses, ${command('folder status', [id], { on: 'nodes' })} there says what to do. If no owner is left, remove the lost ones with ${kairos('member rm')}, and follow the finding “folder owners”.`
 }
 
 export interface HostProblem {
@@ -59,7 +68,7 @@ function troubleOfLeft({ subject, host }: CopyRow): HostProblem {
 function troubleOf(row: CopyRow, { now, auditPeriodMs, hasLeft }: CheckTimes): HostProblem | undefined {
   const { subject, host, state, message, since, provenAt, fault } = row
   if (hasLeft(host)) return troubleOfLeft(row)
-  const look = isFolder(subject) ? '`kairos folder status`' : `\`kairos pin status ${subject}\``
+  const look = isFolder(subject) ? kairos('folder status') : kairos(`pin status ${subject}`)
   const trouble = (isBad: boolean, text: string, ask: string | Advice): HostProblem => {
     return {
       host,
@@ -140,7 +149,7 @@ export function checkLeftTenants(tree: Tree, hasLeft: CheckTimes['hasLeft']): Fi
     advice(
       'former tenant',
       `${cell} has left the mesh, and this cell still keeps ${humanSize(usedBytes)} for it, which may be the last copy`,
-      suggest`Keep what you need of \`kairos pin ls\` with \`kairos pin add CID\`, and let the owners of its folders run \`kairos folder move\`. Then free the space with ${command('host rm', [cell], { if: 'chosen' })}, which also ends the earlier versions of those folders.`,
+      suggest`Keep what you need of ${kairos('pin ls')} with ${kairos('pin add CID')}, and let the owners of its folders run ${elsewhere('folder move')}. Then free the space with ${command('host rm', [cell], { if: 'chosen' })}, which also ends the earlier versions of those folders.`,
       `decide about the copies of ${cell}, which has left`,
     ),
   )

@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import * as dagCbor from '@ipld/dag-cbor'
 import { generationOf, requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { STALE_HEAD } from '../../../../protocols/shared/released-texts.ts'
@@ -111,7 +112,7 @@ export class CopyReconciler {
       if (isHeldBack(this.#state.tree, subject, host))
         return isAhead(holding, wanted)
           ? ['refused', `${host} ${STALE_HEAD}: it has a newer head`]
-          : ['fetching', 'the cell was restored or recovered, and this copy waits for `kairos share confirm`']
+          : ['fetching', `the cell was restored or recovered, and this copy waits for ${kairos('share confirm')}`]
       try {
         holding = await askHost(this.#node, host, holdRoots, { subject, roots, head, ...(label && { label }) }, signal)
         this.#compare(visit, holding)

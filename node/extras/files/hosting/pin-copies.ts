@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { isMemoryPin, pinOf, unconfirmed } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -175,7 +176,7 @@ export class PinCopies {
     await requireMayGive(this.#node, cid, asker)
     if ((await sharingRisk(this.#node, cid, asker.signal)) === undefined) return
     const hint = (): string =>
-      `check it with \`kairos ls ${cid}\`, and as the owner run \`kairos pin add ${cid} --with ${host} --share ${host} --confirm-share\``
+      `check it with ${kairos(`ls ${cid}`)}, and as the owner run ${kairos(`pin add ${cid} --with ${host} --share ${host} --confirm-share`)}`
     await requireNoPrivateLink(this.#node, { root: CID.parse(cid), audience: [host], hint }, asker.signal)
   }
 
@@ -197,7 +198,7 @@ export class PinCopies {
     const report = await this.look(host, cid, asker.signal)
     if (report?.state === 'full')
       throw new CodedError('E_HOST_FULL', `${cid} is pinned in this cell only: ${report.message}`, {
-        hint: `the copy is made when ${host} allows more space; \`kairos pin add ${cid} --without ${host}\` cancels the copy`,
+        hint: `the copy is made when ${host} allows more space; ${kairos(`pin add ${cid} --without ${host}`)} cancels the copy`,
       })
   }
 }

@@ -1,5 +1,6 @@
 // A root that its tenant has released stays for the retention time, and counts until then.
 import { pinOf, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { elsewhere, suggest } from '../../../../protocols/shared/advice.ts'
 import { counted } from '../../../base/cli/text.ts'
 import { claimsOn, isoOf } from '../../../files/pins/index.ts'
 import { MAX_RELEASED_ROWS, type Released } from './schemas.ts'
@@ -33,5 +34,6 @@ export function withReleased(tree: Tree, cell: string): { released?: Released } 
 export function roomTakenText(host: string, cell: string, released: Released | undefined): string {
   if (released === undefined) return ''
   const what = `${counted(released.count, 'released version')} ${released.count === 1 ? 'takes' : 'take'}`
-  return `; ${what} room there until ${released.until}, and the operator of ${host} can free it with \`kairos host free ${cell}\``
+  return suggest`; ${what} room there until ${released.until}, and the operator of ${host} can free it with ${elsewhere('host free', [cell], { on: 'cells' })}`
+    .text
 }

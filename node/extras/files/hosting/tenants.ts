@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { isUnconfirmed, pinOf } from '../../../../consensus/cell-state/index.ts'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import { humanSize } from '../../../base/cli/text.ts'
@@ -76,7 +77,7 @@ export class Tenants {
     const host = this.#node.membership.self.cell
     const until = tenant === undefined ? '' : ` any more, and deletes its copies at ${isoOf(tenant.endsAt)}`
     throw new CodedError('E_HOST_DENIED', `${host} does not host ${cell}${until}`, {
-      hint: `ask its operator to run \`kairos host allow ${cell} --space SIZE\``,
+      hint: suggest`ask its operator to run ${elsewhere('host allow', [cell, '--space', 'SIZE'], { on: 'cells' })}`,
     })
   }
 
@@ -91,7 +92,7 @@ export class Tenants {
         'E_MEMBER_UNCONFIRMED',
         `${this.#node.membership.self.cell} was restored or recovered, and has not confirmed the space of ${cell} since`,
         {
-          hint: 'ask its operator to run `kairos share confirm`',
+          hint: suggest`ask its operator to run ${elsewhere('share confirm', [], { on: 'cells' })}`,
         },
       )
     const isOther = cell !== this.#node.membership.self.cell
@@ -279,7 +280,7 @@ export class Tenants {
     const host = this.#node.membership.self.cell
     const taken = roomTakenText(host, cell, releasedOf(this.#state.tree, cell))
     return new CodedError('E_HOST_FULL', `${host} has ${left} left for ${cell}, which is not enough${taken}`, {
-      hint: `ask its operator for more: \`kairos host allow ${cell} --space SIZE\``,
+      hint: suggest`ask its operator for more: ${elsewhere('host allow', [cell, '--space', 'SIZE'], { on: 'cells' })}`,
     })
   }
 
@@ -321,7 +322,7 @@ export class Tenants {
 }
 
 function notTenant(cell: string): CodedError {
-  return new CodedError('E_HOST_UNKNOWN', `${cell} is not a tenant`, { hint: '`kairos host ls` lists the tenants' })
+  return new CodedError('E_HOST_UNKNOWN', `${cell} is not a tenant`, { hint: `${kairos('host ls')} lists the tenants` })
 }
 
 /** @returns whether more may be due */

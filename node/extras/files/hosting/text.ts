@@ -1,3 +1,4 @@
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { counted, humanDuration, humanSize, printable, table } from '../../../base/cli/text.ts'
 import type { DocumentOf } from '../../../base/http/route.ts'
 import { offerText } from '../../../mesh/membership/index.ts'
@@ -11,7 +12,8 @@ export function allowedText({ cell, spaceBytes, usedBytes, retainSeconds }: Tena
 }
 
 export function removedText({ cell, roots, usedBytes, ends }: TenantDocument): string {
-  if (cell === EVERY_OPERATOR) return 'no further operator gets space here; `kairos host ls` lists those that have some'
+  if (cell === EVERY_OPERATOR)
+    return `no further operator gets space here; ${kairos('host ls')} lists those that have some`
   if (roots === 0) return `${cell} is no longer hosted, and nothing of it is pinned`
   return `${cell} is no longer hosted; its ${humanSize(usedBytes)} stay until ${ends}, unless you repeat this with --now`
 }
@@ -34,7 +36,7 @@ function releasedText({ count, first, until }: Released, where: string, advice: 
 
 export function hostingText({ guests: tenants, hosts, formerHosts = [], offerBytes }: HostingDocument): string {
   if (tenants.length + hosts.length + formerHosts.length === 0 && !offerBytes)
-    return 'this cell has no tenants and no hosts; see `kairos host allow` and `kairos pin add --with`'
+    return `this cell has no tenants and no hosts; see ${kairos('host allow')} and ${kairos('pin add --with')}`
   const size = (bytes: number | null): string => (bytes === null ? '-' : humanSize(bytes))
   const tenantRows = tenants.map(({ cell, usedBytes, spaceBytes, roots, retainSeconds, ends, released }) => [
     cell,
@@ -54,11 +56,16 @@ export function hostingText({ guests: tenants, hosts, formerHosts = [], offerByt
     ...(tenants.length === 0 ? [] : [table(['TENANT', 'USED', 'SPACE', 'HOLDS', 'RETAINED'], tenantRows)]),
     ...(hosts.length === 0 ? [] : [table(['HOST', 'USED', 'SPACE', 'HELD'], hostRows) + problems.join('')]),
     ...tenants.flatMap(({ cell, released }) =>
-      released ? releasedText(released, `BY ${cell}`, `\`kairos host free ${cell}\` frees their room now.`) : [],
+      released ? releasedText(released, `BY ${cell}`, `${kairos(`host free ${cell}`)} frees their room now.`) : [],
     ),
     ...[...hosts, ...formerHosts].flatMap(({ cell, released }) =>
       released
-        ? releasedText(released, `AT ${cell}`, `The operator of ${cell} can free their room with \`kairos host free\`.`)
+        ? releasedText(
+            released,
+            `AT ${cell}`,
+            suggest`The operator of ${cell} can free their room with ${elsewhere('host free', [], { on: 'cells' })}.`
+              .text,
+          )
         : [],
     ),
     ...(offerBytes ? [offerText(offerBytes)] : []),

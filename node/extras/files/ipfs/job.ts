@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { CID } from 'multiformats/cid'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
@@ -156,7 +157,7 @@ export class Job {
 
 export function noSources(): CodedError {
   return new CodedError('E_NO_SOURCES', 'this node has no outside source: ipfs.gateways and ipfs.routers are empty', {
-    hint: "run `kairos config set ipfs.gateways '[https://GATEWAY]'`, and restart the node",
+    hint: `run ${kairos("config set ipfs.gateways '[https://GATEWAY]'")}, and restart the node`,
   })
 }
 

@@ -1,6 +1,7 @@
 import * as dagPb from '@ipld/dag-pb'
 import { CID } from 'multiformats/cid'
 import { sha256 } from 'multiformats/hashes/sha2'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Asker } from '../../../base/http/caller.ts'
@@ -74,7 +75,7 @@ export async function removedMode({ operations }: NodeContext, path: string, ask
   if (claims === undefined || meant !== undefined) return meant?.mode ?? mode
   const kinds = new Set(claims.map(({ kind }) => kind))
   throw new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned by you, but claimed by: ${[...kinds].join(', ')}`, {
-    hint: '`kairos pin ls CID` lists the claims',
+    hint: `${kairos('pin ls CID')} lists the claims`,
   })
 }
 

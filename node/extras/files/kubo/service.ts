@@ -1,4 +1,5 @@
 import { publicKeyToProtobuf } from '@libp2p/crypto/keys'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { collectGarbage, showRepo } from '../../../files/content/index.ts'
 import { kindOf } from '../../../base/host/errors.ts'
@@ -26,25 +27,25 @@ const KUBO_VERSION = '0.40.1'
 
 /** By the whole command, or by its first word. */
 const COUNTERPARTS = new Map([
-  ['swarm', 'use `kairos peer ls`'],
-  ['swarm/connect', 'use `kairos peer connect`'],
-  ['bootstrap', 'use `kairos invite` and `kairos join`'],
-  ['config', 'use `kairos config`'],
-  ['key', 'use `kairos name`: each published name has its own key'],
-  ['name', 'use `kairos name`'],
-  ['files', 'use `kairos add -r` and `kairos name set`, since there is no MFS'],
-  ['files/stat', 'use `kairos stat`'],
-  ['block/rm', 'use `kairos repo gc`'],
-  ['refs/local', 'use `kairos pin ls` and `kairos repo stat`'],
-  ['pubsub', 'use `kairos topic`'],
-  ['pin/verify', 'use `kairos pin verify`'],
-  ['pin', 'use `kairos pin`; run `ipfs pin remote` without --api'],
-  ['repo', 'use `kairos repo`'],
-  ['stats', 'use `kairos status`'],
-  ['diag', 'use `kairos doctor`'],
-  ['log', 'use `kairos log`'],
-  ['ping', 'use `kairos peer ping`'],
-  ['shutdown', 'use `kairos stop`'],
+  ['swarm', `use ${kairos('peer ls')}`],
+  ['swarm/connect', `use ${kairos('peer connect')}`],
+  ['bootstrap', `use ${kairos('invite')} and ${kairos('join')}`],
+  ['config', `use ${kairos('config')}`],
+  ['key', `use ${kairos('name')}: each published name has its own key`],
+  ['name', `use ${kairos('name')}`],
+  ['files', `use ${kairos('add -r')} and ${kairos('name set')}, since there is no MFS`],
+  ['files/stat', `use ${kairos('stat')}`],
+  ['block/rm', `use ${kairos('repo gc')}`],
+  ['refs/local', `use ${kairos('pin ls')} and ${kairos('repo stat')}`],
+  ['pubsub', `use ${kairos('topic')}`],
+  ['pin/verify', `use ${kairos('pin verify')}`],
+  ['pin', `use ${kairos('pin')}; run \`ipfs pin remote\` without --api`],
+  ['repo', `use ${kairos('repo')}`],
+  ['stats', `use ${kairos('status')}`],
+  ['diag', `use ${kairos('doctor')}`],
+  ['log', `use ${kairos('log')}`],
+  ['ping', `use ${kairos('peer ping')}`],
+  ['shutdown', `use ${kairos('stop')}`],
 ])
 
 export function create(node: NodeContext): RunningFeature {
@@ -76,7 +77,7 @@ function nodeHandlers({ api, privateKey }: NodeContext): Handler[] {
       const { peerId, addresses } = (await api.call(showId, {}, from(call))).document
       if (call.params.arg.some((asked) => asked !== peerId))
         throw new CodedError('E_PARAMETER', 'Kairos describes only the node itself here', {
-          hint: 'use `kairos peer ls`',
+          hint: `use ${kairos('peer ls')}`,
         })
       const key = Buffer.from(publicKeyToProtobuf(privateKey.publicKey)).toString('base64')
       return json({
@@ -102,7 +103,8 @@ function nodeHandlers({ api, privateKey }: NodeContext): Handler[] {
       return jsonLines(call, [])
     }),
     serve(route.other, ({ params: { rest } }) => {
-      const hint = COUNTERPARTS.get(rest) ?? COUNTERPARTS.get(rest.split('/')[0]!) ?? '`kairos help` lists its commands'
+      const hint =
+        COUNTERPARTS.get(rest) ?? COUNTERPARTS.get(rest.split('/')[0]!) ?? `${kairos('help')} lists its commands`
       throw new CodedError('E_NO_ROUTE', `Kairos does not offer \`ipfs ${rest.replaceAll('/', ' ')}\``, { hint })
     }),
   ]

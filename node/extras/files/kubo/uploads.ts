@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { addEntries, kuboLayout, readMultipart, type AddRow, type LayoutOptions } from '../../../files/content/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -140,7 +141,7 @@ async function collect(rows: AsyncIterable<AddRow | object>): Promise<AddRow[]> 
   for await (const row of rows)
     if ('cid' in row && added.push(row) > MAX_ENTRIES)
       throw new CodedError('E_PARAMETER', `the upload has more than ${MAX_ENTRIES} files and directories`, {
-        hint: 'add it in parts, or with `kairos add`',
+        hint: `add it in parts, or with ${kairos('add')}`,
       })
   return added
 }

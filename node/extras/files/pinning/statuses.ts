@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { ownWork } from '../../../base/http/caller.ts'
@@ -15,7 +16,7 @@ const REMOVED: Progress = ['failed', 'The operator of the mesh has removed the p
 const PINNED: Progress = ['pinned', 'The pin has its minimum number of copies.']
 const PRIVATE =
   'The mesh is private, so your node cannot deliver the content by dialling it. Add the content instead ' +
-  '(`ipfs dag export`, then `kairos add --car`), or have your gateway listed in ipfs.gateways and use a token with the right pin.outside.'
+  `(\`ipfs dag export\`, then ${kairos('add --car')}), or have your gateway listed in ipfs.gateways and use a token with the right pin.outside.`
 
 /** Translates the status of pins into that of requests. */
 export class Statuses {

@@ -1,5 +1,6 @@
 import { generateKeyPair, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { PrivateKey } from '@libp2p/interface'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -120,7 +121,7 @@ function check(address: string, obstacle: Obstacle | undefined, states: Named[],
     )
   if (failed === undefined)
     return good(CHECK, visits > 0 ? summary : `${summary}; no peer has dialled it yet, so its port may be closed`)
-  const remedy = 'it is tried again; if that keeps failing, check ipfs.peer.announce and `kairos gateway ls`'
+  const remedy = `it is tried again; if that keeps failing, check ipfs.peer.announce and ${kairos('gateway ls')}`
   return (announced === 0 && !states.some(({ peers, waiting }) => peers > 0 && waiting) ? bad : warning)(
     CHECK,
     `${summary}; ${failed.name}: ${failed.problem}`,

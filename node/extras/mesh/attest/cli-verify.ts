@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { readBytes } from '../../../base/cli/read-text.ts'
@@ -69,6 +70,6 @@ function evidenceIn(bytes: Buffer, file: string) {
   try {
     return evidence.parse(JSON.parse(bytes.toString()))
   } catch (cause) {
-    throw new CodedError('E_INVALID_INPUT', `${file} was not written by \`kairos attest NODE -o FILE\``, { cause })
+    throw new CodedError('E_INVALID_INPUT', `${file} was not written by ${kairos('attest NODE -o FILE')}`, { cause })
   }
 }

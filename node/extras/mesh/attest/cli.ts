@@ -1,4 +1,5 @@
 import { Option, type Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
@@ -61,7 +62,7 @@ async function attest(io: Io, node: string, { accept, roots, pcrs, output }: Fla
   if (found.evidence !== null)
     advise(
       io,
-      `To verify its report, ${output ? '' : 'add -o FILE and '}run \`kairos attest verify FILE --roots FILE\`.`,
+      `To verify its report, ${output ? '' : 'add -o FILE and '}run ${kairos('attest verify FILE --roots FILE')}.`,
     )
 }
 
@@ -86,7 +87,7 @@ function registerVerify(parent: Command, io: Io): void {
   const command = parent
     .command('verify')
     .description('verify a report of SEV-SNP, SGX or TDX against --roots; no node is needed')
-    .argument('<file>', 'what `kairos attest NODE -o FILE` wrote, or a bare report')
+    .argument('<file>', `what ${kairos('attest NODE -o FILE')} wrote, or a bare report`)
     .option('--certificate <file>', 'a certificate that the report lacks, such as AMD’s VCEK', repeatedArgument)
     .option('--measurement <hex>', 'the launch measurement that the report must have')
     .option('--collateral <file>', 'Intel’s revocations and firmware levels in JSON; refuses an outdated platform')

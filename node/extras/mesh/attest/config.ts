@@ -1,11 +1,12 @@
 import { z } from 'zod'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { tpmName } from '../../../base/tpm/names.ts'
 
 export const section = z
   .strictObject({
     tpm: tpmName
       .exactOptional()
-      .describe('The TPM that answers `kairos attest`; by default the one that seals the key.'),
+      .describe(`The TPM that answers ${kairos('attest')}; by default the one that seals the key.`),
     tsm: z
       .string()
       .min(1)

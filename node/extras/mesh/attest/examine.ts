@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import type { z } from 'zod'
 import { query } from '../../../../protocols/query/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { proofOf, quotedOf } from '../../../base/tpm/prover.ts'
@@ -26,7 +27,7 @@ export async function subjectOf(node: NodeContext, text: string, signal: AbortSi
   const peerId = peerIdNamed(known, text) ?? (text.startsWith('12D3KooW') ? text : undefined)
   if (peerId === undefined)
     throw new CodedError('E_INVALID_INPUT', `no member that this node has met is called ${text}`, {
-      hint: '`kairos peers` lists the members',
+      hint: `${kairos('peers')} lists the members`,
     })
   const name = known.find((member) => member.peerId === peerId)?.name ?? peerId
   async function ask<T>(schema: z.ZodType<T>, params: Record<string, string>): Promise<T> {

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Config } from '../../../base/config/schema.ts'
 import type { HttpsConfig } from './config.ts'
@@ -30,7 +31,7 @@ function checkAcme({ agree_to_terms: agrees, challenge, dns_port: port, dns_hook
   if (!agrees)
     throw invalid(
       'the certificate authority needs your agreement to its terms of service',
-      'read them, and run `kairos config set https.acme.agree_to_terms true`',
+      `read them, and run ${kairos('config set https.acme.agree_to_terms true')}`,
     )
   if (port !== undefined && hook !== undefined)
     throw invalid('https.acme.dns_port and https.acme.dns_hook are both set', 'remove one of them from config.yaml')

@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline/promises'
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { confirm, canAsk } from '../../../base/cli/confirm.ts'
@@ -20,7 +21,7 @@ export function registerSetup(parent: Command, io: Io): void {
   command.action(async (...given: unknown[]) => {
     const done = await setUp(io, paramsOf(given))
     await io.document(done, () => done.url)
-    advise(io, '`kairos invite --folder NAME --phone` invites a phone.')
+    advise(io, `${kairos('invite --folder NAME --phone')} invites a phone.`)
   })
   examples(command, 'kairos https setup', 'kairos https setup home.example.org --upnp --agree')
 }
@@ -29,7 +30,7 @@ export function registerSetup(parent: Command, io: Io): void {
 export async function offer(io: Io): Promise<void> {
   await confirm(
     io,
-    'A phone needs HTTPS, which this cell does not have yet. `kairos https setup` can set it up now, and contacts a certificate authority for that.',
+    `A phone needs HTTPS, which this cell does not have yet. ${kairos('https setup')} can set it up now, and contacts a certificate authority for that.`,
   )
   await setUp(io, {})
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { printable, table } from '../../../base/cli/text.ts'
@@ -22,7 +23,7 @@ export const register: Register = (program, io) => {
 }
 
 function text({ url, certificates }: HttpsDocument): string {
-  const head = url ?? 'This node has no public port; `kairos https setup` opens one.'
+  const head = url ?? `This node has no public port; ${kairos('https setup')} opens one.`
   if (certificates.length === 0) return head
   const time = (iso: string | null): string => (iso === null ? '-' : `${iso.slice(0, 16).replace('T', ' ')} UTC`)
   const rows = certificates.map((one) => [one.name, one.source, time(one.expires), time(one.nextOrder)])

@@ -1,6 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { z } from 'zod'
 import { query } from '../../../../protocols/query/index.ts'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -39,10 +40,10 @@ export async function requireOrigin(node: NodeContext, signal: AbortSignal): Pro
   const url = publicUrlOf(node)
   if (url !== undefined)
     throw new CodedError('E_NO_HTTPS', `this node has no valid certificate for ${hostOf(url)}`, {
-      hint: '`kairos doctor` says why',
+      hint: `${kairos('doctor')} says why`,
     })
   throw new CodedError('E_NO_HTTPS', 'no reachable node of this cell serves HTTPS, which browsers need', {
-    hint: 'run `kairos https setup` on a full node that the internet can reach; if https.url is set, `kairos doctor` there shows problems',
+    hint: suggest`run ${elsewhere('https setup')} on a full node that the internet can reach; if https.url is set, ${elsewhere('doctor')} there shows problems`,
   })
 }
 

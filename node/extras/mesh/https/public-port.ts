@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { bad, good, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -96,7 +96,7 @@ export class PublicPort {
     const [host, port] = [hostOf(this.url!), this.url!.port || 443]
     const byHand = `forward port ${port} to port ${portOf(this.config)} of this machine by hand`
     const remedy = this.isRefusedByRouter
-      ? 'give `kairos https setup` another port, as NAME:PORT'
+      ? `give ${kairos('https setup')} another port, as NAME:PORT`
       : 'turn UPnP on in the router'
     if (state.state !== 'mapped')
       return bad(check, `port ${port} is not forwarded: ${state.reason}`, `${remedy}, or ${byHand}`)

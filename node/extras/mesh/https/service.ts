@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Identity } from '../../../base/http/certificate-files.ts'
@@ -140,7 +141,7 @@ function handlersOf(node: NodeContext, ports: Ports): Handler[] {
       const { authority } = await ports.turn.run(async () => ports.current.certificates)
       if (authority === undefined)
         throw new CodedError('E_NO_HTTPS', 'this node is not set up to get certificates from an authority', {
-          hint: 'run `kairos https setup`; if you use certificate files of your own, the node rereads them when you replace them',
+          hint: `run ${kairos('https setup')}; if you use certificate files of your own, the node rereads them when you replace them`,
         })
       // An order goes on when its caller leaves, because the authority counts it anyway.
       await authority.renew(params.force, api.stopping)

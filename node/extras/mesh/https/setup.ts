@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { createServer, isIP } from 'node:net'
 import { connect } from 'node:tls'
 import { multiaddr } from '@multiformats/multiaddr'
+import { elsewhere, hintOf, kairos, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf, isCase } from '../../../../protocols/shared/errors.ts'
 import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
@@ -34,7 +35,7 @@ interface Ports {
   replace(config: HttpsConfig, prepare: (port: PublicPort) => Promise<void>): Promise<void>
 }
 
-const refusal = (message: string, hint: string): CodedError => new CodedError('E_NO_HTTPS', message, { hint })
+const refusal = (message: string, hint: string | Advice): CodedError => new CodedError('E_NO_HTTPS', message, { hint })
 const isPublic = (host: string): boolean => isIP(host) === 4 && scopeOfHost(host) === 'internet'
 
 export async function setUp(node: NodeContext, ports: Ports, request: Request): Promise<DocumentOf<typeof setUpHttps>> {
@@ -101,7 +102,7 @@ async function setUpHighPort(node: NodeContext, ports: Ports, request: Request):
   const done = await setUp(node, ports, request).catch((error: unknown) => {
     if (!(error instanceof CodedError)) throw error
     throw new CodedError(error.code, `the ${reason}: ${error.message}`, {
-      hint: error.cause instanceof Unreached ? BY_DNS : error.hint,
+      hint: error.cause instanceof Unreached ? BY_DNS : hintOf(error),
     })
   })
   return { ...done, steps: [`The ${reason}.`, ...done.steps] }
@@ -115,11 +116,14 @@ async function withSaved({ paths }: NodeContext, running: HttpsConfig): Promise<
 
 function requireFit({ membership, config }: NodeContext, { tls, api_host: apiHost }: HttpsConfig): void {
   if (membership.self.role !== 'full')
-    throw refusal('phones and links need HTTPS on a full node', 'run `kairos https setup` on a full node of this cell')
+    throw refusal(
+      'phones and links need HTTPS on a full node',
+      suggest`run ${elsewhere('https setup')} on a full node of this cell`,
+    )
   if ((tls ?? apiHost) !== undefined || (Reflect.get(config, 'gateway') as { https?: boolean } | undefined)?.https)
     throw refusal(
       'the public port uses your own certificate, or serves additional hosts',
-      'change it with `kairos config set`, and restart the node',
+      `change it with ${kairos('config set')}, and restart the node`,
     )
 }
 
@@ -233,7 +237,7 @@ function reworded(error: unknown): never {
   const { retryAfterMs } = error as { retryAfterMs?: number }
   const later = `try again ${retryAfterMs === undefined ? 'later' : `in ${Math.ceil(retryAfterMs / 60_000)} min`}`
   const mayPass = error instanceof Refusal ? error.kind === 'rateLimited' : error.code === 'E_ACME_UNREACHABLE'
-  const hint = mayPass ? later : error.hint!.replaceAll('`kairos https renew`', 'the setup again')
+  const hint = mayPass ? later : error.hint!.replaceAll(kairos('https renew'), 'the setup again')
   throw new CodedError(error.code, error.message, {
     hint: error instanceof Unreached ? `${hint}. ${WAYS_OUT}` : hint,
     cause: error,

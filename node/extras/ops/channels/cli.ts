@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
@@ -23,7 +24,7 @@ export const register: Register = (program, io) => {
     ownView: { what: 'channels', roles: ['light', 'witness'] },
     text: ({ channels }, _width, _given, role) =>
       channels.length === 0
-        ? `${role ? 'This node has' : 'There are'} no channels. Add one with \`kairos channel add\`.`
+        ? `${role ? 'This node has' : 'There are'} no channels. Add one with ${kairos('channel add')}.`
         : table(['NAME', 'KIND', 'HOST', 'QUEUED', 'STATE'], channels.map(rowOf)),
   })
   routeVerb(channel, io, testChannel, {

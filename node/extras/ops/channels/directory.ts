@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { channelMap, channelSet, MAX_CHANNELS, whatsappSet } from './commands.ts'
@@ -59,7 +60,7 @@ export class Directory {
   get(name: string): ChannelRecord {
     const found = this.all().get(name)
     if (found !== undefined) return found
-    throw new CodedError('E_NO_CHANNEL', `there is no channel ${name}`, { hint: '`kairos channel ls` lists them' })
+    throw new CodedError('E_NO_CHANNEL', `there is no channel ${name}`, { hint: `${kairos('channel ls')} lists them` })
   }
 
   /** After a restart this node may not have applied the channel yet. @throws if its cell cannot confirm the removal */
@@ -93,7 +94,7 @@ export class Directory {
       throw new CodedError('E_CHANNEL_EXISTS', `the channel ${name} already exists`, { hint: 'add --replace' })
     if (!all.has(name) && all.size >= MAX_CHANNELS)
       throw new CodedError('E_CHANNEL_LIMIT', `there are already ${MAX_CHANNELS} channels`, {
-        hint: 'remove one with `kairos channel rm NAME`',
+        hint: `remove one with ${kairos('channel rm NAME')}`,
       })
     await this.#map.set(name, { kind: given.kind, host, box: await sealBox(this.#node, `channel ${name}`, bytes) })
     return secret
@@ -135,5 +136,5 @@ function checkedUrl(to: Destination): URL {
 }
 
 function need(condition: boolean, message: string): void {
-  if (!condition) throw new CodedError('E_INVALID_INPUT', message, { hint: 'see `kairos channel add --help`' })
+  if (!condition) throw new CodedError('E_INVALID_INPUT', message, { hint: `see ${kairos('channel add --help')}` })
 }

@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
@@ -90,7 +91,7 @@ export class Queue {
     const longest = lines.reduce((a, b) => (b.entries.length > a.entries.length ? b : a), line)
     if (longest === line && alerts === undefined)
       throw new CodedError('E_CHANNEL_LIMIT', `${MAX_QUEUED} messages are waiting, most of them for ${channel}`, {
-        hint: '`kairos channel ls` shows why they are not delivered',
+        hint: `${kairos('channel ls')} shows why they are not delivered`,
       })
     const [displaced] = longest.entries.splice(
       Math.max(

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { printable } from '../../../base/cli/text.ts'
 import type { Rescue } from '../../../base/host/rescue.ts'
 import { channelMap } from './commands.ts'
@@ -7,7 +8,7 @@ export const rescue: Partial<Rescue> = {
     const names = [...channelMap.keys(tree)]
     if (names.length === 0) return []
     return [
-      `These channels get no alerts or messages until you add them again with \`kairos channel add\`: ` +
+      `These channels get no alerts or messages until you add them again with ${kairos('channel add')}: ` +
         `${printable(names.join(', '))}.`,
     ]
   },

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { good, warning, withSubject, type Finding } from '../../../base/host/findings.ts'
@@ -128,7 +128,7 @@ class ChannelService implements Channels {
           hint:
             name.startsWith('push.') && !this.directory.all().has(name)
               ? 'turn notifications off and on again in that browser'
-              : `check the receiver, or correct the channel with \`kairos channel add ${name} --replace\``,
+              : `check the receiver, or correct the channel with ${kairos(`channel add ${name} --replace`)}`,
         })
     }
     this.queue.retry(name)

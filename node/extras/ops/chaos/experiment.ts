@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { alerts } from '../watch/index.ts'
@@ -49,7 +50,7 @@ export class Experiment {
         'E_NOT_STABLE',
         `a fault is not safe now: ${verdict.missing.map((one) => one.message).join('; ')}`,
         {
-          hint: `\`kairos stable --without ${verdict.without.name} --dry-run\` must succeed first`,
+          hint: `${kairos(`stable --without ${verdict.without.name} --dry-run`)} must succeed first`,
         },
       )
     let recoverySeconds: number | null = null

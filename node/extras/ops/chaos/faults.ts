@@ -1,4 +1,5 @@
 import { resolve } from 'node:path'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { delaySending } from '../../../mesh/network/index.ts'
@@ -41,7 +42,7 @@ export function faultOf(node: NodeContext, kind: FaultKind, byMs: number | undef
     case 'mute':
       if (coherence.signal.state !== 'running')
         throw new CodedError('E_INVALID_INPUT', 'this node reads no signal, so there is nothing to mute', {
-          hint: '`kairos chaos isolate` cuts the node off from its peers',
+          hint: `${kairos('chaos isolate')} cuts the node off from its peers`,
         })
       return { text: 'the signal seems to have stalled', begin: switched((isOn) => (coherence.isMuted = isOn)) }
   }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { defineRoute } from '../../../base/http/route.ts'
 import { isoTime, nothing } from '../../../base/http/shapes.ts'
 
@@ -29,7 +30,10 @@ export const injectFault = defineRoute({
     kind,
     forSeconds: z.number().positive().max(MAX_FAULT_SECONDS).default(60),
     byMs: z.number().int().min(-50_000).max(50_000).exactOptional().describe('The size of a delay or a skew'),
-    allowPause: z.boolean().default(false).describe('As for `kairos stable --without`'),
+    allowPause: z
+      .boolean()
+      .default(false)
+      .describe(`As for ${kairos('stable --without')}`),
   }),
   subject: ['kind'],
   answers: { rows: chaosRow },

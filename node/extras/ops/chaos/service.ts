@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -11,7 +12,7 @@ export function create(node: NodeContext, config: { enabled: boolean }): Running
   let current: Experiment | undefined
   let running: Promise<unknown> | undefined
   const faults = (): string[] => (current?.until === undefined ? [] : [`${current.fault.text} until ${current.until}`])
-  const gauge = node.metrics.gauge('kairos_chaos_faults_entries', 'Faults that `kairos chaos` injects now')
+  const gauge = node.metrics.gauge('kairos_chaos_faults_entries', 'Faults that `chaos` injects now')
   node.metrics.beforeScrape(() => gauge.set(faults().length))
   return {
     async stop() {
@@ -22,7 +23,9 @@ export function create(node: NodeContext, config: { enabled: boolean }): Running
       serve(injectFault, async function* ({ params, signal }) {
         if (!config.enabled) throw chaosOff()
         if (current !== undefined)
-          throw new CodedError('E_CHAOS_BUSY', 'another fault is under way', { hint: '`kairos chaos stop` ends it' })
+          throw new CodedError('E_CHAOS_BUSY', 'another fault is under way', {
+            hint: `${kairos('chaos stop')} ends it`,
+          })
         const experiment = (current = new Experiment(node, params))
         const rows = new Readable({ objectMode: true, read: () => undefined })
         signal.addEventListener('abort', () => experiment.cancel())
@@ -46,6 +49,6 @@ export function create(node: NodeContext, config: { enabled: boolean }): Running
 
 function chaosOff(): CodedError {
   return new CodedError('E_CHAOS_OFF', 'faults are not enabled on this node', {
-    hint: 'run `kairos config set chaos.enabled true`, and restart the node',
+    hint: `run ${kairos('config set chaos.enabled true')}, and restart the node`,
   })
 }

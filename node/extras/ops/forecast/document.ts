@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import {
   diskAction,
@@ -93,7 +94,7 @@ function actionOf(subject: Subject, { point }: SeriesForecast): string | null {
     const time = when((value) => (isHigh ? value < RELEASE : value >= COLLAPSE))
     if (time === undefined) return null
     return isHigh
-      ? `falls below ${RELEASE} in ${time}: run \`kairos coherence\` to see which sites drift`
+      ? `falls below ${RELEASE} in ${time}: run ${kairos('coherence')} to see which sites drift`
       : `reaches ${COLLAPSE} in ${time}: expect a phase lock`
   }
   const [least, greatest] = [readings.reduce((a, b) => Math.min(a, b)), readings.reduce((a, b) => Math.max(a, b))]

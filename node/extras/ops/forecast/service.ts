@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { alerts } from '../watch/index.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
@@ -35,6 +36,6 @@ async function watchedSeries(node: NodeContext, series: string): Promise<Subject
   if (history !== undefined) return { ...history, kind }
   if (kind !== 'other') throw new CodedError('E_SHORT_HISTORY', `this node has no readings of ${series} yet`)
   throw new CodedError('E_NO_SERIES', `this node has no readings of ${series}, and there is no such file`, {
-    hint: '`kairos forecast` lists the series, and --readings uses the kept readings of a signal',
+    hint: `${kairos('forecast')} lists the series, and --readings uses the kept readings of a signal`,
   })
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { shortPins } from './pin-checks.ts'
 import { readLeases } from './leases.ts'
 import type { Source } from './source.ts'
@@ -43,7 +44,7 @@ export async function reportOwnCell(
   const short = await shortPins(source, found)
   if (short > 0) {
     const pins = short === 1 ? 'one pin has' : `${short} pins have`
-    report.missing.push({ check: 'pins', message: `${pins} too few copies; \`kairos pin status\` lists them` })
+    report.missing.push({ check: 'pins', message: `${pins} too few copies; ${kairos('pin status')} lists them` })
   }
   for (const { name } of (await readLeases(source, found.members)).held)
     report.missing.push({ check: 'lease', message: `${name} has a lease to stop` })

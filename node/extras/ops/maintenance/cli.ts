@@ -1,6 +1,7 @@
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Option } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { nodeWordPairs, readBounded, trustFlags, type TrustFlags } from '../../../mesh/chain/index.ts'
 import { createClient } from '../../../base/cli/client.ts'
@@ -54,11 +55,13 @@ export const register: Register = (program, io) => {
     examples: ['kairos stable release alpha-2'],
     text: ({ name, hadLease }) => printable(hadLease ? `the lease of ${name} has ended` : `${name} has no lease`),
   })
-  const verify = stable.command('verify <file>').description('verify a file of `kairos stable -o`; no node is needed')
+  const verify = stable
+    .command('verify <file>')
+    .description(`verify a file of ${kairos('stable -o')}; no node is needed`)
   trustFlags(verify).action(async (file: string, flags: TrustFlags) => {
     const { verifyTrusting } = await import('../../../mesh/chain/index.ts')
     const { epochIn, verifyProof } = await import('./verify.ts')
-    const proof = await readBounded(file, 'name a file that `kairos stable -o` wrote', io.signal)
+    const proof = await readBounded(file, `name a file that ${kairos('stable -o')} wrote`, io.signal)
     const verified = await verifyTrusting(io, flags, { file: proof, epochIn }, (trust) => verifyProof(proof, trust))
     await io.document(verified, () => verifiedText(verified) + list(nodeWordPairs(verified.trustedNode)))
   })

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { decodeExport } from '../../../../consensus/light/file.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -74,7 +75,7 @@ export async function proofOf(
   const statements = cells.map(({ cell, missing: [first], signed }) => {
     if (first !== undefined)
       throw new CodedError('E_NOT_STABLE', `cell ${cell} is not stable: ${first.message}`, {
-        hint: '`kairos stable --wait` waits until it is',
+        hint: `${kairos('stable --wait')} waits until it is`,
       })
     if (signed !== undefined) return signed
     throw new CodedError('E_NOT_STABLE', `no member of cell ${cell} has signed a statement`, {

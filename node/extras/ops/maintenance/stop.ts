@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { peerIdNamed } from '../../../mesh/membership/index.ts'
 import { LEASE_LABEL, leaseOf } from './lease.ts'
@@ -129,6 +130,6 @@ export async function releaseLease(source: Source, peer: string): ReturnType<Sta
 
 function unknownNode(text: string): CodedError {
   return new CodedError('E_MEMBER_UNKNOWN', `no known node is named ${text}`, {
-    hint: '`kairos members` lists the cell, `kairos peers` all others',
+    hint: `${kairos('members')} lists the cell, ${kairos('peers')} all others`,
   })
 }

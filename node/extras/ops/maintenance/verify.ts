@@ -1,6 +1,7 @@
 import { stateCodec } from '../../../../consensus/chain/index.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { cidText, verifyExport } from '../../../../consensus/light/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { verifyBytes } from '../../../../protocols/shared/signature.ts'
@@ -61,7 +62,7 @@ function decodeProof(file: Uint8Array): ReturnType<typeof proofFile.decode> {
     return proofFile.decode(file)
   } catch (cause) {
     throw new CodedError('E_STABLE_FILE', 'the file is not a proof of stability, or it is damaged', {
-      hint: 'name a file that `kairos stable -o` wrote',
+      hint: `name a file that ${kairos('stable -o')} wrote`,
       cause,
     })
   }

@@ -1,5 +1,5 @@
 import { quarantines, requestOf } from '../../../../consensus/cell-state/index.ts'
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { certifiedName } from '../../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
@@ -55,7 +55,7 @@ async function release(node: NodeContext, warden: QuarantineController, peer: st
   const peerId = peerIdNamed(await node.cell!.members(), peer)
   if (peerId === undefined)
     throw new CodedError('E_MEMBER_UNKNOWN', `${peer} is not a member of this cell`, {
-      hint: '`kairos members` lists them',
+      hint: `${kairos('members')} lists them`,
     })
   const wasQuarantined = quarantines.get(node.cellState!.tree, peerId) !== undefined
   if (wasQuarantined) await node.cellState!.submit(requestOf(quarantineEnd, { peerId }))

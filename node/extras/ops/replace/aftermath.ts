@@ -1,6 +1,6 @@
 // What is left to do on a successor when its replacement has ended. The cell forgets a replacement, so the node keeps a note.
 import { memberOf, requestOf, revocationOf, rosterRename, sleeps } from '../../../../consensus/cell-state/index.ts'
-import { command, suggest, toAdvice, type Advice } from '../../../../protocols/shared/advice.ts'
+import { command, kairos, suggest, toAdvice, type Advice } from '../../../../protocols/shared/advice.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { printable, someOf } from '../../../base/cli/text.ts'
 import { warning, type Finding } from '../../../base/host/findings.ts'
@@ -91,8 +91,7 @@ export class Aftermath {
 
   /** Every member can read these, so they name no folder. */
   warnings(): string[] {
-    const unplaced =
-      'some folders have no directory here yet; `kairos doctor` prints the `folder join` command for each'
+    const unplaced = `some folders have no directory here yet; ${kairos('doctor')} prints the \`folder join\` command for each`
     return [
       ...(this.#checkFolders().length > 0 ? [unplaced] : []),
       ...this.#checkNode().map(({ message, remedy }) => `${message}; ${remedy}`),

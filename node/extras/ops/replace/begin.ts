@@ -18,7 +18,7 @@ import {
   type RosterEntry,
 } from '../../../../consensus/cell-state/index.ts'
 import { parseTicket } from '../../../../protocols/admission/index.ts'
-import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
+import { elsewhere, kairos, RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { shellWord } from '../../../base/cli/text.ts'
@@ -56,7 +56,7 @@ export function rowOf(node: NodeContext, old: string, record: Replacement | unde
     const isRevoked = node.refusals.ofThisNode().some((one) => one.code === 'E_CERT_REVOKED' && one.peerId === peerId)
     const waiting = isRevoked
       ? 'the successor has taken over and revoked this node, so stop it'
-      : 'stop this node once `kairos status` on the successor no longer names it'
+      : suggest`stop this node once ${elsewhere('status')} on the successor no longer names it`.text
     return { ...row, successor, waiting }
   }
   const waiting = isAway(node, peerId)
@@ -91,7 +91,7 @@ export async function replaceOld(
   const acceptsLoss = plan.losses !== null
   if (acceptsLoss && !acceptLoss)
     throw new CodedError('E_REPLACEMENT_LOSS', `${row.name} does not answer, so data that only it has would be lost`, {
-      hint: `start it, or run \`kairos member replace ${shellWord(row.name)}\` again, which lists the losses and asks`,
+      hint: `start it, or run ${kairos(`member replace ${shellWord(row.name)}`)} again, which lists the losses and asks`,
     })
   if (record !== undefined && row.successor !== null) {
     if (!acceptsLoss) return plan
@@ -114,7 +114,7 @@ async function findUnderWay(node: NodeContext, peer: string) {
   const { waiting: _, ...row } = rowOf(node, old, record)
   if (record === undefined)
     throw new CodedError('E_REPLACEMENT_UNKNOWN', `${row.name} is not being replaced`, {
-      hint: '`kairos status` names the replacements that are under way',
+      hint: `${kairos('status')} names the replacements that are under way`,
     })
   return { old, record, row }
 }
@@ -161,7 +161,7 @@ async function findOld(node: NodeContext, peer: string): Promise<OldMember> {
   const found = full.find((entry) => entry.peerId === peerId)
   if (found !== undefined) return found
   throw new CodedError('E_MEMBER_UNKNOWN', `${peer} is not a full node of this cell`, {
-    hint: '`kairos members` lists them; for a node of another role, run `kairos invite` and then `kairos member rm`',
+    hint: `${kairos('members')} lists them; for a node of another role, run ${kairos('invite')} and then ${kairos('member rm')}`,
   })
 }
 
@@ -172,7 +172,7 @@ function requireMayBegin(node: NodeContext, { peerId, name }: ReplacementRow): v
   for (const [other, record] of underWay(node))
     if (successorIn(cell.tree, other, record) === peerId)
       throw new CodedError('E_REPLACEMENT_BEGUN', `${name} is still taking over from ${namesOf(node)(other)}`, {
-        hint: `wait for that, or end it with \`kairos member replace ${shellWord(namesOf(node)(other))} --cancel\``,
+        hint: `wait for that, or end it with ${kairos(`member replace ${shellWord(namesOf(node)(other))} --cancel`)}`,
       })
 }
 

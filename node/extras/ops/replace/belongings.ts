@@ -1,11 +1,11 @@
 // What only the old member's own disk has: its journals, its signals, and the directories of its folders. The successor asks it directly.
 import { z } from 'zod'
 import { query } from '../../../../protocols/query/index.ts'
+import { elsewhere, suggest } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../protocols/shared/peer-id.ts'
 import { replacements } from '../../../../consensus/cell-state/index.ts'
-import { shellWord } from '../../../base/cli/text.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { QueryAnswer } from '../../../base/host/query-topic.ts'
 import { folders } from '../../files/folders/index.ts'
@@ -76,7 +76,7 @@ async function adopt(node: NodeContext, name: string, content: Uint8Array): Prom
   try {
     return await (await node.load(signals)).adopt(content)
   } catch (cause) {
-    const exit = `\`kairos signal rm ${shellWord(name)}\` on the old node gives it up`
+    const exit = suggest`${elsewhere('signal rm', [name])} on the old node gives it up`.text
     throw new CodedError(codeOf(cause), `the signal ${name} cannot move, and ${exit}: ${messageOf(cause)}`, { cause })
   }
 }

@@ -1,4 +1,5 @@
 // The decisions of a replacement, as pure functions.
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { shellWord } from '../../../base/cli/text.ts'
 import type { PinStatusDocument } from '../../../files/pins/index.ts'
 
@@ -27,7 +28,7 @@ export interface ReplacementFacts {
 /** @returns why the successor must not touch the old member's copies yet */
 export function absenceOf({ name, isRunning, acceptsLoss }: ReplacementFacts): string | undefined {
   if (isRunning || acceptsLoss) return undefined
-  return `${name} does not answer; start it, or run \`kairos member replace ${shellWord(name)}\` again if it is lost`
+  return `${name} does not answer; start it, or run ${kairos(`member replace ${shellWord(name)}`)} again if it is lost`
 }
 
 /** @returns why the successor must stay a learner, apart from the old member's data */
@@ -37,7 +38,7 @@ export function findPromotionObstacle(situation: ReplacementFacts): string | und
   if (old.hasSecret && !successor.hasSecret) return NO_SECRET
   // After the promotion nothing may wait for people, as a halted chain would.
   if (old.signs && !followsChain)
-    return 'the chain has halted, or the successor is behind; see `kairos chain status` there'
+    return suggest`the chain has halted, or the successor is behind; see ${elsewhere('chain status')} there`.text
   return undefined
 }
 
@@ -50,7 +51,7 @@ export function obstacleOf(situation: ReplacementFacts): string | undefined {
   // A dead member can give nothing, and may have halted the chain, which only its removal starts again.
   if (!isRunning) return undefined
   if (old.hasSecret && !successor.hasSecret) return NO_SECRET
-  if (old.signs && !successor.signs) return 'the chain does not list the successor yet; see `kairos chain status`'
+  if (old.signs && !successor.signs) return `the chain does not list the successor yet; see ${kairos('chain status')}`
   return undefined
 }
 

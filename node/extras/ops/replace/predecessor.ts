@@ -7,6 +7,7 @@ import {
   successorUpdate,
   type Replacement,
 } from '../../../../consensus/cell-state/index.ts'
+import { toAdvice } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Loss } from '../../../base/host/departure.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -70,7 +71,7 @@ export async function handOver(node: NodeContext, record: Replacement, signal: A
 
 /** The successor sees only the start of one text, so the way out comes first. */
 function requireNone([loss]: readonly Loss[]): void {
-  if (loss !== undefined) throw new CodedError('E_REPLACEMENT_LOSS', `${loss.remedy} (${loss.message})`)
+  if (loss !== undefined) throw new CodedError('E_REPLACEMENT_LOSS', `${toAdvice(loss.remedy).text} (${loss.message})`)
 }
 
 async function handOverKeys(node: NodeContext, successor: string, nonce: Uint8Array, signal: AbortSignal) {

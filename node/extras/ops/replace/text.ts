@@ -1,8 +1,7 @@
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { counted, printable, shellWord, someOf } from '../../../base/cli/text.ts'
 import { listUnknown } from '../../../mesh/departures/index.ts'
 import type { CancelDocument, Losses, ReplaceDocument, ReplacementRow } from './routes.ts'
-
-export const BACKUP_COMMAND = 'kairos backup -o FILE'
 
 const shortId = (id: string): string => id.slice(0, 12)
 
@@ -11,7 +10,8 @@ export function progressText({ name, successor, waiting }: ReplacementRow): stri
 }
 
 export function agreementAdvice(name: string): string {
-  return `to let the successor have its folders, signals and rights, run \`kairos member replace ${shellWord(name)} --agree\` on ${name}`
+  return suggest`to let the successor have its folders, signals and rights, run ${elsewhere('member replace', [name, '--agree'])} on ${name}`
+    .text
 }
 
 function leftoverAdvice(name: string): string {
@@ -25,7 +25,7 @@ export function lossesText(name: string, { pinCount, pins, folders }: Losses, ri
     ...(pinCount > pins.length ? [`  ${counted(pinCount - pins.length, 'further pin')}`] : []),
     ...folders.map(
       (id) =>
-        `  the folder ${shortId(id)}, which has no other owner; \`kairos folder recover\` gets its files only with its recovery key`,
+        `  the folder ${shortId(id)}, which has no other owner; ${kairos('folder recover')} gets its files only with its recovery key`,
     ),
     '  any folder of another cell that has no other owner, which this node cannot list',
     '  its signals with their secrets, which you must add again',
@@ -41,7 +41,8 @@ export function describeSignals({ name, signals, losses, isAgreed }: ReplaceDocu
   if (signals === null) return [`${name} has not listed its signals; they move only if it agrees and answers later`]
   if (!isAgreed)
     return [
-      `these signals are lost unless you run \`kairos member replace ${shellWord(name)} --agree\` on ${name} before you start the new node: ${someOf(signals)}`,
+      suggest`these signals are lost unless you run ${elsewhere('member replace', [name, '--agree'])} on ${name} before you start the new node: ${someOf(signals)}`
+        .text,
     ]
   return [
     `these signals move with their secrets: ${someOf(signals)}; connect sensors that push or have a cable to the new machine`,
@@ -52,7 +53,8 @@ export function stepsText(document: ReplaceDocument): string {
   const { name, expires, losses, unshared, needsConsent } = document
   const lines = [
     `ticket for the successor of ${name}, one use, until ${expires}`,
-    `run \`kairos join TICKET\` and \`kairos run\` on the new machine; it takes over and then revokes ${name}`,
+    suggest`run ${elsewhere('join', ['TICKET'])} and ${elsewhere('run')} on the new machine; it takes over and then revokes ${name}`
+      .text,
     `to keep the name, join with \`--name ${shellWord(name)}\``,
     ...describeSignals(document),
     ...(losses === null ? [leftoverAdvice(name)] : []),
@@ -60,8 +62,9 @@ export function stepsText(document: ReplaceDocument): string {
     ...unshared.map(
       (id) => `an owner of the folder ${shortId(id)} must share it with the new node, and unshare ${name}`,
     ),
-    'when it has taken over, `kairos doctor` there prints the command that places each folder',
-    `finally, make a new backup there with \`${BACKUP_COMMAND}\`, because those of ${name} will hold a revoked key`,
+    suggest`when it has taken over, ${elsewhere('doctor')} there prints the command that places each folder`.text,
+    suggest`finally, make a new backup there with ${elsewhere('backup', ['-o', 'FILE'])}, because those of ${name} will hold a revoked key`
+      .text,
   ]
   return lines.map(printable).join('\n')
 }
@@ -74,10 +77,10 @@ export function consentText({ name, successor }: Omit<ReplacementRow, 'waiting'>
 
 export function cancelText({ name, successor, successorVotes }: CancelDocument): string {
   if (successor === null) return printable(`${name} stays a member, and the ticket for its successor is void`)
-  const removal = `\`kairos member rm ${shellWord(successor.name)}\` removes it`
+  const removal = `${kairos(`member rm ${shellWord(successor.name)}`)} removes it`
   const vote =
     successorVotes === false
-      ? `, but without a vote; \`kairos member always-on ${shellWord(successor.name)}\` gives it one, and`
+      ? `, but without a vote; ${kairos(`member always-on ${shellWord(successor.name)}`)} gives it one, and`
       : ';'
   return printable(
     `${name} stays a member, and so does ${successor.name} with its copies and folders${vote} ${removal}`,

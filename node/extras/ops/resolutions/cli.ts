@@ -4,6 +4,7 @@ import { existsSync, statSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RESOLUTION_NAME } from '../../../../consensus/chain/resolutions.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { createClient, type Client } from '../../../base/cli/client.ts'
 import { readSource } from '../../../base/cli/input.ts'
@@ -58,7 +59,7 @@ function registerRepeal(move: Command, io: Io): void {
   const command = whenFlags(
     move
       .command('repeal')
-      .argument('<name>', 'the name of the resolution, as `kairos validators` shows it', nameArgument)
+      .argument('<name>', `the name of the resolution, as ${kairos('validators')} shows it`, nameArgument)
       .description('propose that a resolution no longer holds'),
   ).action((name: string, when: When) => sendMotion(io, { type: 'resolution', name, document: null }, when))
   examples(command, 'kairos validator move repeal terms')
@@ -68,7 +69,7 @@ function registerFound(move: Command, io: Io): void {
   const command = whenFlags(
     move
       .command('found')
-      .argument('<peer>', 'the peer id or the name of a node that `kairos validators` lists')
+      .argument('<peer>', `the peer id or the name of a node that ${kairos('validators')} lists`)
       .description('propose that a node gets the right to invite new operators'),
   ).action(async (peer: string, when: When) => {
     const { operators } = await createClient(io).ask(showValidators, {})
@@ -77,7 +78,7 @@ function registerFound(move: Command, io: Io): void {
     const member = listed.find(({ peerId }) => peerId === meant)
     if (member === undefined)
       throw new CodedError('E_MEMBER_UNKNOWN', `the chain lists no node ${peer}`, {
-        hint: 'name a voter of a cell; `kairos validators` lists them',
+        hint: `name a voter of a cell; ${kairos('validators')} lists them`,
       })
     await sendMotion(io, { type: 'resolution', ...foundResolution(member.cell, member.peerId) }, when)
   })
@@ -88,7 +89,7 @@ function registerProve(validators: Command, io: Io): void {
   const command = validators
     .command('prove')
     .argument('<name>', 'the name of a resolution', nameArgument)
-    .description('export a proof that a resolution holds, which `kairos epoch verify` checks offline')
+    .description(`export a proof that a resolution holds, which ${kairos('epoch verify')} checks offline`)
     .option('--at <height>', 'prove what held in this earlier epoch', countArgument(1))
     .option('--from <height>', 'start the proof at this epoch, for a verifier who has its checkpoint', countArgument(1))
     .option('-o, --output <file>', 'the output file; stdout by default, unless that is a terminal')
@@ -124,7 +125,7 @@ async function pinDocument(io: Io, given: string, pinName: string): Promise<stri
     return cid
   }
   if (given !== '-' && statSync(given).isDirectory())
-    throw noDocument(`${given} is a directory`, `run \`kairos add -r ${shellWord(given)}\`, and give the CID`)
+    throw noDocument(`${given} is a directory`, `run ${kairos(`add -r ${shellWord(given)}`)}, and give the CID`)
   let cid = ''
   const body = { type: BYTES_TYPE, chunks: readSource(io, given) }
   for await (const row of client.upload(addContent, { pin: true, pinName, makesName: false, share: ['mesh'] }, body))
@@ -149,7 +150,7 @@ async function untilInEffect(client: Client, name: string, signal: AbortSignal):
     'E_NO_QUORUM',
     `the resolution ${name} has passed, but the chain makes no epoch that proves it`,
     {
-      hint: '`kairos chain status` says why',
+      hint: `${kairos('chain status')} says why`,
     },
   )
 }
@@ -164,6 +165,6 @@ function provedIn(file: Uint8Array, name: string, at: number | undefined) {
   if (found !== undefined) return found
   const when = at === undefined ? 'holds' : `held in epoch ${at}`
   throw new CodedError('E_RESOLUTION_UNKNOWN', `no resolution named ${name} ${when}`, {
-    hint: '`kairos validators` lists the resolutions, and `kairos validator motions` those that are still voted on',
+    hint: `${kairos('validators')} lists the resolutions, and ${kairos('validator motions')} those that are still voted on`,
   })
 }

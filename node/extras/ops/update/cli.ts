@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { needsRestartByHand } from '../../../../protocols/shared/released-texts.ts'
@@ -73,7 +74,7 @@ function requireReturned({ rollout }: UpdateDocument): void {
       'E_UPDATE_BY_HAND',
       `the release still runs on ${names}, because a restart there needs a passphrase`,
       {
-        hint: 'restart each of these nodes by hand, after `kairos stable --without NODE --wait`',
+        hint: `restart each of these nodes by hand, after ${kairos('stable --without NODE --wait')}`,
       },
     )
 }
@@ -122,7 +123,7 @@ function requireProgress(begun: UpdateDocument, { rollout }: UpdateDocument): vo
   const { cid, version } = begun.rollout!
   if (rollout?.state === 'halted')
     throw new CodedError('E_UPDATE_HALTED', `the update to ${version} has halted at ${rollout.reason}`, {
-      hint: '`kairos update rollback` takes the other members back, and `kairos update apply` tries again',
+      hint: `${kairos('update rollback')} takes the other members back, and ${kairos('update apply')} tries again`,
     })
   if (rollout?.cid !== cid || rollout.state.startsWith('roll'))
     throw new CodedError('E_UPDATE_HALTED', `somebody has rolled the update to ${version} back`)
@@ -148,7 +149,7 @@ async function watch(io: Io, begun: UpdateDocument, isOver: (seen: UpdateDocumen
     } catch (error) {
       if (io.flags.token !== undefined && codeOf(error) === 'E_UNAUTHORIZED')
         throw new CodedError('E_UNAUTHORIZED', 'the node has restarted with a new token, and the update goes on', {
-          hint: 'watch it with `kairos update status` and the new token',
+          hint: `watch it with ${kairos('update status')} and the new token`,
         })
       const isTooLong = performance.now() - heardAt > (readyWithinS + GRACE_S) * 1000
       if (io.signal.aborted || isTooLong || !RESTARTING.test(codeOf(error))) throw error

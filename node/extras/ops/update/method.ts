@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { Paths } from '../../../base/config/paths.ts'
 import { isOwnProcess } from '../../../base/host/own-process.ts'
@@ -12,8 +13,8 @@ import type { UpdateConfig } from './config.ts'
 
 const ASK_MS = 10_000
 const HOOK_MS = 1_800_000
-const ONE_BY_ONE = 'one node at a time, each after `kairos stable --without NODE --wait`'
-const OVERRIDE = '`kairos config set update.method launcher` and a restart let the node update itself anyway'
+const ONE_BY_ONE = `one node at a time, each after ${kairos('stable --without NODE --wait')}`
+const OVERRIDE = `${kairos('config set update.method launcher')} and a restart let the node update itself anyway`
 
 /** Commands that succeed if their package manager owns a file. */
 const OWNERS = { apt: ['dpkg-query', '-S'], dnf: ['rpm', '-qf'], pacman: ['pacman', '-Qo'] }

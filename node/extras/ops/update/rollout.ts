@@ -1,4 +1,5 @@
 // The decisions of a rollout, as pure functions. driver.ts carries them out.
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { isOlder } from './versions.ts'
 import { reportKey, type Changes, type Release, type Rollout, type Step, type View } from './view.ts'
@@ -122,7 +123,9 @@ export function begin(view: View, release: Release, terms: Terms): Changes {
   if (state === 'running' || state === 'rolling back' || (state === 'halted' && members.some(isOnTrial)))
     throw new CodedError('E_UPDATE_STATE', `the update to ${rollout!.version} is ${state}`, {
       hint:
-        state === 'rolling back' ? 'wait for it with `kairos update rollback`' : 'end it with `kairos update rollback`',
+        state === 'rolling back'
+          ? `wait for it with ${kairos('update rollback')}`
+          : `end it with ${kairos('update rollback')}`,
     })
   return { ...without(view.leftovers), rollout: { ...running, id: view.revision + 1 } }
 }

@@ -1,5 +1,6 @@
 // Replaced keys must install nothing on any member, also if the release that has replaced them was refused.
 import { CID } from 'multiformats/cid'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { MESH } from '../../../base/host/audience.ts'
@@ -13,7 +14,7 @@ const FETCH_MS = 30_000
 /** The mesh may read all that a release links to, but the signatures do not cover the files that somebody adds to it. */
 export async function checkLinks(node: NodeContext, cid: string, signal: AbortSignal): Promise<void> {
   if ((await sharingRisk(node, cid, signal)) === undefined) return
-  const hint = (): string => 'get the release from its makers, and add it with `kairos add -r`'
+  const hint = (): string => `get the release from its makers, and add it with ${kairos('add -r')}`
   await requireNoPrivateLink(node, { root: CID.parse(cid), audience: MESH, hint }, signal)
 }
 

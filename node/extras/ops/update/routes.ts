@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { defineRoute } from '../../../base/http/route.ts'
 import { cidPath, count, isoTime, nothing } from '../../../base/http/shapes.ts'
 import { STATES } from './rollout.ts'
@@ -62,8 +63,7 @@ export const trustRoot = defineRoute({
   path: '/api/v1/update/trust',
   policy: 'admin',
   subject: [],
-  summary:
-    'Chooses this node’s root of trust. It is served only on the Unix socket and to `kairos update trust` on this machine, unless update.remote_trust is set.',
+  summary: `Chooses this node’s root of trust. It is served only on the Unix socket and to ${kairos('update trust')} on this machine, unless update.remote_trust is set.`,
   params: z.strictObject({ root: z.string().max(MAX_ROOT_CHARS).describe('The text of a TUF root.json') }),
   answers: {
     document: z.object({

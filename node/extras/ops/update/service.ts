@@ -1,4 +1,5 @@
 import { featureMapKeys } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { needsRestartByHand } from '../../../../protocols/shared/released-texts.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
@@ -181,7 +182,7 @@ function checksOf({ node, board, driver }: Updates, follower: Follower): Finding
   if (rollout?.state === 'halted')
     return finding(
       `the update to ${rollout.version} has halted: ${rollout.reason}`,
-      'run `kairos update rollback`, or apply it again',
+      `run ${kairos('update rollback')}, or apply it again`,
       bad,
     )
   const { note } = members.find(({ peerId }) => peerId === node.membership.self.peerId) ?? {}
@@ -189,17 +190,17 @@ function checksOf({ node, board, driver }: Updates, follower: Follower): Finding
   if (root !== undefined && own?.digest !== root.digest)
     return finding(
       'this node lacks the root of trust that was chosen last in its cell',
-      'run `kairos update trust root.json` here',
+      `run ${kairos('update trust root.json')} here`,
     )
   if (confirmed !== undefined && isOlder(version, confirmed.version))
     return finding(
       `this node runs ${version}, but its cell runs ${confirmed.version}`,
-      `run \`kairos update apply ${confirmed.cid}\``,
+      `run ${kairos(`update apply ${confirmed.cid}`)}`,
     )
   if (follower.note !== null)
     return finding(
       `the release of the resolution is not installed: ${follower.note}`,
-      'see `kairos query update --all`',
+      `see ${kairos('query update --all')}`,
     )
   return root === undefined ? [] : [good('update', `version ${version}, with a root of trust`)]
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { list, printable, table } from '../../../base/cli/text.ts'
 import type { UpdateDocument } from './routes.ts'
 
@@ -23,7 +24,7 @@ export function stepText({ step, note, sleeps }: Member, { state }: Pick<Rollout
 function applianceAdvice(image: string): string {
   return (
     `an update replaces the whole system and restarts the machine. Build ${image} with \`npm run build:image\`, ` +
-    'sign it with `npm run release -- --image FILE`, and run `kairos update apply CID`'
+    `sign it with \`npm run release -- --image FILE\`, and run ${kairos('update apply CID')}`
   )
 }
 
@@ -37,7 +38,7 @@ export function updateText(
     [
       'root',
       root === null
-        ? 'none; choose one with `kairos update trust root.json`'
+        ? `none; choose one with ${kairos('update trust root.json')}`
         : `${root.digest}, version ${root.version}`,
     ],
   ]

@@ -1,3 +1,4 @@
+import { elsewhere, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { UpdateConfig } from './config.ts'
 import { readJson, writeJson } from './json-file.ts'
@@ -58,7 +59,7 @@ export class Trust {
     if (this.wouldAdopt && agreed !== undefined) await this.choose(agreed)
     if (this.#own !== undefined) return this.#own
     throw new CodedError('E_UPDATE_UNTRUSTED', 'no root of trust has been chosen on this node', {
-      hint: 'run `kairos update trust root.json` on it first',
+      hint: suggest`run ${elsewhere('update trust', ['root.json'])} on it first`,
     })
   }
 }

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
@@ -63,7 +64,7 @@ function registerTo(parent: Command, io: Io): void {
   const command = parent
     .command('to')
     .description('send a test and then all alerts to these channels; browsers that have subscribed get them too')
-    .argument('[channel...]', 'channels from `kairos channel ls`')
+    .argument('[channel...]', `channels from ${kairos('channel ls')}`)
     .option('--none', 'send alerts only to browsers')
     .option('--no-test', 'send no test messages')
     .action(async (channels: string[], { none = false, test }: { none?: boolean; test: boolean }) => {
@@ -126,5 +127,5 @@ function paragraphOf([since, id, state, what, action]: string[], width: number):
 
 function toText(to: readonly string[], role?: string): string {
   const alerts = role === 'witness' ? 'The alerts of this witness' : 'Alerts'
-  return `${alerts} ${to.length === 0 ? 'are sent nowhere; see `kairos alert to --help`' : `go to ${to.join(', ')}`}.`
+  return `${alerts} ${to.length === 0 ? `are sent nowhere; see ${kairos('alert to --help')}` : `go to ${to.join(', ')}`}.`
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { channels } from '../channels/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -38,6 +39,8 @@ export function readHandlers(node: NodeContext, watcher: Watcher): Handler[] {
   ]
 }
 
+const SILENCES = `${kairos('alerts')} lists the silences`
+
 export function changeHandlers(node: NodeContext, watcher: Watcher): Handler[] {
   const { settings } = watcher
   return [
@@ -48,7 +51,7 @@ export function changeHandlers(node: NodeContext, watcher: Watcher): Handler[] {
       const missing = to.find((name) => !service.has(name))
       if (missing !== undefined)
         throw new CodedError('E_NO_CHANNEL', `there is no channel ${missing} that takes messages`, {
-          hint: 'add it with `kairos channel add`',
+          hint: `add it with ${kairos('channel add')}`,
         })
       const browser = to.find((name) => service.isBrowser(name))
       if (browser !== undefined)
@@ -68,7 +71,7 @@ export function changeHandlers(node: NodeContext, watcher: Watcher): Handler[] {
       const active = new Set(watcher.silences().map(([other]) => other))
       if (active.size >= MAX_SILENCES && !active.has(id))
         throw new CodedError('E_INVALID_INPUT', `there are already ${MAX_SILENCES} silences`, {
-          hint: 'end some with `kairos alert unsilence ID`, or silence a whole kind',
+          hint: `end some with ${kairos('alert unsilence ID')}, or silence a whole kind`,
         })
       for (const old of settings.silences.all().keys()) if (!active.has(old)) await settings.silences.set(old, null)
       const untilMs = Math.round(node.clock.now() + 1000 * forSeconds)
@@ -79,7 +82,7 @@ export function changeHandlers(node: NodeContext, watcher: Watcher): Handler[] {
     serve(route.unsilenceAlert, async ({ params: { id } }) => {
       await settings.silences.catchUp()
       if (!watcher.silences().some(([other]) => other === id))
-        throw new CodedError('E_INVALID_INPUT', `${id} is not silenced`, { hint: '`kairos alerts` lists the silences' })
+        throw new CodedError('E_INVALID_INPUT', `${id} is not silenced`, { hint: SILENCES })
       await settings.silences.set(id, null)
       await watcher.look()
       return { id }
@@ -88,7 +91,7 @@ export function changeHandlers(node: NodeContext, watcher: Watcher): Handler[] {
       await watcher.look()
       if (!watcher.knows(name))
         throw new CodedError('E_NO_SERIES', `this node watches no series ${name}`, {
-          hint: '`kairos forecast` lists them',
+          hint: `${kairos('forecast')} lists them`,
         })
       const newest = [...settings.relearned.all()].toSorted((a, b) => b[1] - a[1])
       for (const [old] of newest.slice(MAX_RELEARNED)) await settings.relearned.set(old, null)

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { actions } from '../../../base/host/findings.ts'
 import { defineRoute } from '../../../base/http/route.ts'
 import { count, isoTime, lineOfText, nothing } from '../../../base/http/shapes.ts'
@@ -40,7 +41,7 @@ export type Change = z.output<typeof change>
 const silence = z.object({ id: z.string(), until: isoTime, reason: z.string() }).meta({ id: 'Silence' })
 const id = z
   .string()
-  .regex(/^[a-z0-9._/-]{1,140}$/, 'give an id as `kairos alerts` shows it')
+  .regex(/^[a-z0-9._/-]{1,140}$/, `give an id as ${kairos('alerts')} shows it`)
   .describe('The id of an alert, or a kind such as `stalled`')
 const read = { method: 'GET', policy: 'read', action: 'alert.read' } as const
 

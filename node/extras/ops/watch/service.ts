@@ -1,4 +1,4 @@
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { channels } from '../channels/index.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
@@ -42,7 +42,7 @@ export function create(node: NodeContext, config: WatchConfig): RunningFeature<A
     },
     status() {
       const firing = watcher.alerts().filter(({ state }) => state === 'firing').length
-      return firing === 0 ? [] : [{ label: 'alerts', text: `${firing} firing; see kairos alerts` }]
+      return firing === 0 ? [] : [{ label: 'alerts', text: `${firing} firing; see ${kairos('alerts', '')}` }]
     },
     checks: () => checkRouting(node, watcher),
   }

@@ -1,5 +1,6 @@
 import type { Member } from '../../../../protocols/admission/index.ts'
 import { seriesKey, tagsOf } from '../../../../protocols/readings/series.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { requireRight } from '../../../base/host/member-limit.ts'
@@ -118,7 +119,7 @@ async function linesOf(reader: Reader, { sites, span, isWanted }: Selection) {
         'E_READINGS_SERIES',
         `${site.name} has ${found.length} such series, and a comparison takes ${MAX_COMPARED_SERIES}`,
         {
-          hint: `choose with --where; \`kairos signal series ${site.root.signal}\` lists them`,
+          hint: `choose with --where; ${kairos(`signal series ${site.root.signal}`)} lists them`,
         },
       )
     for (const [series] of found.length === 0 ? [[PLAIN] as const] : found) {

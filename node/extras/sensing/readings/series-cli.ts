@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
@@ -71,7 +72,7 @@ function erasedText({ name, sites, otherCells, otherSites = [] }: DocumentOf<typ
     hosts.length === 0
       ? 'No host has a copy.'
       : `Copies are at ${hosts.join(' and ')}. A host releases them when it is next reached and its retention time has passed.`,
-    'The old blocks leave each disk with its next collection, or with `kairos repo gc`.',
+    `The old blocks leave each disk with its next collection, or with ${kairos('repo gc')}.`,
     'Earlier backups, exports and proofs still hold the readings, and the index that the site signed keeps their sums.',
   ]
   return lines.map(printable).join('\n')

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { kindOf } from '../../../base/host/errors.ts'
 
@@ -78,7 +79,7 @@ export function etcdError(code: string): GrpcError {
 /** @param path - of gRPC or of the JSON gateway */
 export function notServed(path: string): GrpcError {
   const advice = /maintenance\/snapshot$/i.test(path)
-    ? 'save the cell with `kairos backup -o FILE`, and restore it with `kairos restore FILE`'
+    ? `save the cell with ${kairos('backup -o FILE')}, and restore it with ${kairos('restore FILE')}`
     : 'see docs/extras/etcd.md'
   return new GrpcError('Unimplemented', `kairos: ${path} is not served; ${advice}`)
 }

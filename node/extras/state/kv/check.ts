@@ -1,4 +1,5 @@
 import * as kv from '../../../../consensus/kv/index.ts'
+import { kairos, type Advice } from '../../../../protocols/shared/advice.ts'
 import { encode } from '../../../../protocols/shared/dag-cbor.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
@@ -8,7 +9,11 @@ import { ERRORS, HINTS } from './errors.ts'
 const MAX_TOTAL_OPERATIONS = 4096
 
 /** An error whose message is the meaning of its code, unless a more exact one is given. */
-export function kvError(code: string, message = ERRORS[code]!.meaning, hint = HINTS[code]): CodedError {
+export function kvError(
+  code: string,
+  message = ERRORS[code]!.meaning,
+  hint: string | Advice | undefined = HINTS[code],
+): CodedError {
   return new CodedError(code, message, { hint })
 }
 
@@ -87,7 +92,7 @@ export function checkRange({ key, rangeEnd }: kv.KeyRange): void {
 
 function checkSize(what: string, bytes: Uint8Array | undefined, limit: number, slack = 0): void {
   if (bytes === undefined || bytes.length <= limit + slack) return
-  const hint = what === 'key' ? undefined : 'store large data with `kairos add`, and put its CID'
+  const hint = what === 'key' ? undefined : `store large data with ${kairos('add')}, and put its CID`
   throw kvError('E_KV_TOO_LARGE', `the ${what} has ${bytes.length} bytes, and the limit is ${limit}`, hint)
 }
 

@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { MAX_VALUE_BYTES } from '../../../../consensus/kv/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
@@ -127,7 +128,7 @@ function registerRm(kv: Command, io: Io): void {
     .action(async (key: string, { prefix, was, ifRevision }: Conditions & { prefix?: true }) => {
       if (prefix && key === '')
         throw new CodedError('E_USAGE', 'an empty prefix would delete every key', {
-          hint: 'name a prefix; `kairos kv txn` can delete everything',
+          hint: `name a prefix; ${kairos('kv txn')} can delete everything`,
         })
       const selection = prefix ? { prefix: key } : { key }
       const document = await createClient(io).ask(deleteKeys, {
@@ -182,6 +183,6 @@ function parseObject(bytes: Buffer): object {
 async function readWhole(io: Io, file: string | undefined, limit: number): Promise<Buffer> {
   if (file === undefined && io.stdin.isTTY)
     throw new CodedError('E_USAGE', 'there is nothing to read', { hint: 'give an argument or a file, or pipe it in' })
-  const hint = 'store large data with `kairos add`, and put its CID'
+  const hint = `store large data with ${kairos('add')}, and put its CID`
   return readBytes(io, file ?? '-', limit, { code: 'E_KV_TOO_LARGE', hint })
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import {
   denied,
   failed,
@@ -8,19 +9,17 @@ import {
   type ErrorTable,
 } from '../../../base/host/error-kinds.ts'
 
-export const MAKE_ROOM =
-  'delete keys that are no longer needed with `kairos kv rm PREFIX --prefix`, or raise kv.quota_bytes'
+export const MAKE_ROOM = `delete keys that are no longer needed with ${kairos('kv rm PREFIX --prefix')}, or raise kv.quota_bytes`
 
-export const FREE_DISK =
-  'free some space, or delete keys with `kairos kv rm PREFIX --prefix`, and then run `kairos kv compact REVISION` and `kairos kv defrag`'
+export const FREE_DISK = `free some space, or delete keys with ${kairos('kv rm PREFIX --prefix')}, and then run ${kairos('kv compact REVISION')} and ${kairos('kv defrag')}`
 
 /** What to do about the refusals that the state machine gives as a bare code. */
 export const HINTS: Readonly<Record<string, string>> = {
-  E_KV_FULL: `\`kairos kv status\` shows its size; ${MAKE_ROOM}`,
+  E_KV_FULL: `${kairos('kv status')} shows its size; ${MAKE_ROOM}`,
   E_KV_SHARED_FULL: 'delete some of them, or use another prefix for keys that no other cell reads',
-  E_KV_LEASE_NOT_FOUND: '`kairos kv lease ls` lists the leases, and `kairos kv lease grant` creates one',
+  E_KV_LEASE_NOT_FOUND: `${kairos('kv lease ls')} lists the leases, and ${kairos('kv lease grant')} creates one`,
   E_KV_LEASE_FOREIGN: 'use a token of the subject that created the lease, or act as the owner of the node',
-  E_KV_FUTURE_REVISION: '`kairos kv status` shows the present revision',
+  E_KV_FUTURE_REVISION: `${kairos('kv status')} shows the present revision`,
 }
 
 export const ERRORS: ErrorTable = {

@@ -1,4 +1,5 @@
 import type * as kv from '../../../../consensus/kv/index.ts'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { printable } from '../../../base/cli/text.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -100,7 +101,9 @@ async function getKey(node: NodeContext, keys: KeyService, call: Call<ParamsOf<t
   const found = read === undefined ? await readShared(node, cell, key, asker) : read.kvs[0]
   if (found !== undefined) return { ...json.entry(found), revision: read?.revision ?? found.modRevision }
   const message = printable(`the key ${Buffer.from(key).toString()} does not exist${isOwn ? '' : ` in ${cell}`}`)
-  const hint = isOwn ? '`kairos kv ls` lists the keys' : `\`kairos kv ls shared/\` in ${cell} lists its shared keys`
+  const hint = isOwn
+    ? `${kairos('kv ls')} lists the keys`
+    : suggest`${elsewhere('kv ls', ['shared/'], { on: 'cells' })} in ${cell} lists its shared keys`
   throw kvError('E_KV_KEY_NOT_FOUND', message, hint)
 }
 

@@ -3,6 +3,7 @@ import { isUnconfirmed } from '../../../../consensus/cell-state/index.ts'
 import { z } from 'zod'
 import { MAX_ADVANCED_REVISION, MAX_KEY_BYTES, parseRequest } from '../../../../consensus/kv/index.ts'
 import type { Member } from '../../../../protocols/admission/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { decodeBounded } from '../../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { bytes } from '../../../../protocols/shared/fields.ts'
@@ -83,7 +84,7 @@ export function servePeers(node: NodeContext, store: LocalStore): Handler[] {
       if (cell !== node.membership.self.cell && isUnconfirmed(node.cellState!.tree, SHARED_KEYS))
         throw new CodedError(
           'E_FORBIDDEN',
-          'its shared keys wait for `kairos share confirm` after a restore or a recovery',
+          `its shared keys wait for ${kairos('share confirm')} after a restore or a recovery`,
         )
       const { proveEntry, isOverdue } = node.use(names)
       const isLate = await isOverdue(params.root)

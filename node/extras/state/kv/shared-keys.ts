@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import * as kv from '../../../../consensus/kv/index.ts'
 import { entryIn } from '../../../../consensus/light/state-entry.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { decodeBounded } from '../../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
@@ -73,7 +74,7 @@ export function verify(question: Question, { path, value }: Proof): kv.KeyValue 
 /** Reads a key of another cell from the newest state that a majority of that cell has signed. */
 export function readShared(node: NodeContext, cell: string, key: Uint8Array, { signal, stale }: Asker) {
   entryName(key)
-  const hint = `try again in a moment; \`kairos peers\` shows whether a node of ${cell} is connected`
+  const hint = `try again in a moment; ${kairos('peers')} shows whether a node of ${cell} is connected`
   return node.use(names).readState({
     cell,
     signal,

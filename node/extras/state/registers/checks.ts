@@ -1,4 +1,4 @@
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { advice, bad, good, warning, type Finding } from '../../../base/host/findings.ts'
 import { archivedBytes, MAX_ARCHIVED_BYTES, OWN_LIMITS, storedBytes } from './limits.ts'
 import type { Replication } from './replication.ts'
@@ -25,7 +25,7 @@ export function checksOf(held: Spaces, views: Views, replication: Replication, h
 }
 
 export const adviceOnOrphan = (label: string): string =>
-  `its values stay readable; to go on, make a space with \`kairos space create NAME\`, copy what \`kairos reg ls ${label}\` lists, and then run \`kairos space rm ${label} --force\``
+  `its values stay readable; to go on, make a space with ${kairos('space create NAME')}, copy what ${kairos(`reg ls ${label}`)} lists, and then run ${kairos(`space rm ${label} --force`)}`
 
 function noteOrphan({ label, writers }: Space): Finding {
   return advice(
@@ -36,7 +36,7 @@ function noteOrphan({ label, writers }: Space): Finding {
 }
 
 function noteWithheld({ label, name, writers }: Space, hasLeft: HasLeft): Finding {
-  const remedy = `ask the operator of ${writers.filter((cell) => !hasLeft(cell)).join(' or ')} to run \`kairos space set ${name} --share\` with the name of this cell`
+  const remedy = suggest`ask the operator of ${writers.filter((cell) => !hasLeft(cell)).join(' or ')} to run ${elsewhere('space set', [name, '--share'], { on: 'cells' })} with the name of this cell`
   return {
     ...warning(CHECK, `${label} is not shared with this cell, so its values here stay as they are`, remedy),
     isAdvice: true,
@@ -59,7 +59,7 @@ function roomForRemovals(removals: Space): Finding[] {
   const share = storedBytes(removals) / MAX_ARCHIVED_BYTES
   if (share < NEARLY) return []
   const message = `the records of removed spaces take ${Math.floor(100 * share)} % of their room; from 100 % on, this node learns no new spaces from others`
-  const remedy = 'stop the node that keeps removing spaces; `kairos space create` still adds a space on this node'
+  const remedy = `stop the node that keeps removing spaces; ${kairos('space create')} still adds a space on this node`
   return [(share < 1 ? warning : bad)(CHECK, message, remedy)]
 }
 

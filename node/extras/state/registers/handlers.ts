@@ -1,4 +1,5 @@
 import { MAX_KEY_CHARS, type SpaceDefinition } from '../../../../protocols/registers/index.ts'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Audience } from '../../../base/host/audience.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -109,7 +110,7 @@ async function createSpace(parts: Parts, { params, signal }: CallOf<'createSpace
       'E_SPACE_EXISTS',
       `the space ${name} exists, and its writers are ${known.writers.join(', ')}`,
       {
-        hint: 'the writers of a space cannot be changed, so choose another name or remove it with `kairos space rm`',
+        hint: `the writers of a space cannot be changed, so choose another name or remove it with ${kairos('space rm')}`,
       },
     )
   const space = await spaces.define({ name, writers }, membership.self.cell)
@@ -132,7 +133,7 @@ async function removeSpace(parts: Parts, { params, caller }: CallOf<'removeSpace
   const document = views.space(space)
   if (document.keys > document.deletedKeys && params.force !== true)
     throw new CodedError('E_SPACE_NOT_EMPTY', `the space ${label} still holds values`, {
-      hint: `\`kairos reg ls ${label}\` lists them; add --force to delete them on every node`,
+      hint: `${kairos(`reg ls ${label}`)} lists them; add --force to delete them on every node`,
     })
   const removal = await signRemoval(node.privateKey, space, node.clock.now())
   await spaces.merge(spaces.removals, [removal])
@@ -230,7 +231,7 @@ async function spaceOf({ spaces, replication }: Parts, path: string): Promise<Sp
   const space = spaces.find(label)
   if (space !== undefined) return space
   throw new CodedError('E_SPACE_UNKNOWN', `this node knows no space ${label}`, {
-    hint: 'see `kairos space ls`, or create it with `kairos space create NAME`; another operator must first share its space with `kairos space set NAME --share CELLS`',
+    hint: suggest`see ${kairos('space ls')}, or create it with ${kairos('space create NAME')}; another operator must first share its space with ${elsewhere('space set', ['NAME', '--share', 'CELLS'], { on: 'cells' })}`,
   })
 }
 
@@ -246,6 +247,6 @@ async function select(parts: Parts, path: string, caller: Caller): Promise<Selec
 
 function noValue(path: string): CodedError {
   return new CodedError('E_REG_UNKNOWN', `${path} has no value on this node`, {
-    hint: `see \`kairos reg ls ${split(path).label}\``,
+    hint: `see ${kairos(`reg ls ${split(path).label}`)}`,
   })
 }

@@ -1,4 +1,5 @@
 import { MAX_LINKED_KEYS, type EntryBody } from '../../../../protocols/registers/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { fromHex } from './entry.ts'
 import type { Replica } from './replica.ts'
@@ -34,7 +35,7 @@ export function planWrite(replica: Replica, given: Values, others: readonly stri
   const group = groupOf(replica, [...given.keys(), ...others])
   if (group.length > MAX_LINKED_KEYS)
     throw new CodedError('E_REG_TOO_LARGE', `more than ${MAX_LINKED_KEYS} keys would be entangled`, {
-      hint: 'entangle fewer keys, or separate some with `kairos reg entangle --undo`',
+      hint: `entangle fewer keys, or separate some with ${kairos('reg entangle --undo')}`,
     })
   return { values: new Map(group.map((key) => [key, given.has(key) ? given.get(key)! : onlyValue(replica, key)])) }
 }
@@ -75,7 +76,7 @@ function onlyValue(replica: Replica, key: string): string | null {
   const values = new Set(candidatesOf(replica, key).map(({ value }) => value))
   if (values.size <= 1) return [...values][0] ?? null
   throw new CodedError('E_REG_UNRESOLVED', `the key ${key} is part of this write and has ${values.size} values`, {
-    hint: 'resolve it first with `kairos reg observe`, or give it a value with `kairos reg set --with`',
+    hint: `resolve it first with ${kairos('reg observe')}, or give it a value with ${kairos('reg set --with')}`,
   })
 }
 

@@ -1,4 +1,5 @@
 import type { EntryBody } from '../../../../protocols/registers/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { canonicalJson } from '../../../../protocols/shared/canonical-json.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { bodyOf, idOf, type Entry } from './entry.ts'
@@ -65,7 +66,7 @@ function extreme(present: readonly Candidate[], rule: 'min' | 'max'): Candidate 
 function picked(matching: readonly Candidate[]): Candidate {
   if (matching.length === 1) return matching[0]!
   throw new CodedError('E_REG_RULE', `--pick matches ${matching.length} values, but it must match exactly one`, {
-    hint: 'give a value, the name of its writer, or its id from `kairos reg get --json`',
+    hint: `give a value, the name of its writer, or its id from ${kairos('reg get --json')}`,
   })
 }
 

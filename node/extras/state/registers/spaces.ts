@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { definitionCodec, MAX_SPACES, type SpaceDefinition } from '../../../../protocols/registers/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { bytes } from '../../../../protocols/shared/fields.ts'
@@ -144,7 +145,7 @@ export class Spaces {
           'E_SPACE_FULL',
           `this node holds ${size} spaces and accepts no more from the cell ${from}`,
           {
-            hint: 'remove a space with `kairos space rm`, or use keys with a common prefix in an existing space',
+            hint: `remove a space with ${kairos('space rm')}, or use keys with a common prefix in an existing space`,
           },
         )
       // The removal of a held space is never refused, so a peer that creates and removes spaces has to be stopped here.
@@ -262,5 +263,5 @@ function batchOf(groups: Iterable<Group>): Group[] {
 }
 
 function removedError(label: string): CodedError {
-  return new CodedError('E_SPACE_UNKNOWN', `the space ${label} was removed`, { hint: 'see `kairos space ls`' })
+  return new CodedError('E_SPACE_UNKNOWN', `the space ${label} was removed`, { hint: `see ${kairos('space ls')}` })
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { jsonIn } from '../../../../protocols/shared/json-in.ts'
 import { decimalOf, isLess } from './numbers.ts'
@@ -62,6 +63,6 @@ function numberText(token: string): string {
 
 function refusal(problem: string): CodedError {
   return new CodedError('E_REG_RULE', `the rule union ${problem}`, {
-    hint: 'use another rule, or write the merged value with `kairos reg set`',
+    hint: `use another rule, or write the merged value with ${kairos('reg set')}`,
   })
 }

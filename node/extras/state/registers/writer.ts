@@ -1,4 +1,5 @@
 import { MAX_VALUE_BYTES, MAX_WRITE_BYTES } from '../../../../protocols/registers/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { hasLeftMesh } from '../../../mesh/membership/index.ts'
@@ -77,14 +78,14 @@ export class Writer {
     const limit = this.#spaces.limitFor(space, entry, limits)
     if (limit !== undefined)
       throw new CodedError('E_SPACE_FULL', `the space ${space.label} has reached the limit of ${limit}`, {
-        hint: 'delete registers with `kairos reg rm` or a space with `kairos space rm`, or use another space',
+        hint: `delete registers with ${kairos('reg rm')} or a space with ${kairos('space rm')}, or use another space`,
       })
   }
 }
 
 function checkSize({ values }: Plan): void {
   const sizes = [...values.values()].map((value) => Buffer.byteLength(value ?? ''))
-  const hint = 'store large data with `kairos add`, and write the CID'
+  const hint = `store large data with ${kairos('add')}, and write the CID`
   if (sizes.some((size) => size > MAX_VALUE_BYTES))
     throw new CodedError('E_REG_TOO_LARGE', `a value has ${Math.max(...sizes)} bytes, and the limit is 64 KiB`, {
       hint,

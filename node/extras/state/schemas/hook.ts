@@ -1,3 +1,4 @@
+import { elsewhere, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { EarlyContext } from '../../../base/host/node-context.ts'
 import { bindings } from './commands.ts'
@@ -24,6 +25,6 @@ export async function checkValues(node: Node, kind: BindingKind, values: readonl
   const problem = known?.problems(kind, values).find((found) => found !== undefined)
   if (problem !== undefined)
     throw new CodedError('E_SCHEMA_MISMATCH', problem, {
-      hint: 'correct the value; `kairos schema get NAME` on a full node prints the schema',
+      hint: suggest`correct the value; ${elsewhere('schema get', ['NAME'])} on a full node prints the schema`,
     })
 }

@@ -1,4 +1,5 @@
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import {
@@ -66,7 +67,7 @@ export class Registry {
       wanted === undefined ? versions.at(-1) : versions.find((one, at) => [one, `${first + at}`].includes(wanted))
     if (cid === undefined)
       throw new CodedError('E_SCHEMA_UNKNOWN', `the schema ${name} has no version ${wanted}`, {
-        hint: `give a number from ${first} to ${first + versions.length - 1}, or a CID from \`kairos schema ls --json\``,
+        hint: `give a number from ${first} to ${first + versions.length - 1}, or a CID from ${kairos('schema ls --json')}`,
       })
     const stored = [...parts.entries(this.#cell.tree, undefined, `${name}/${cid}/`)]
     return unpack(cid, Buffer.concat(stored.map(([, part]) => part)))
@@ -120,7 +121,9 @@ export class Registry {
   async unbind(name: string, given: string): Promise<void> {
     const target = encodeTarget(given)
     if (bindings.get(this.#cell.tree, target) !== name)
-      throw new CodedError('E_SCHEMA_UNKNOWN', `${name} is not bound to ${given}`, { hint: 'see `kairos schema ls`' })
+      throw new CodedError('E_SCHEMA_UNKNOWN', `${name} is not bound to ${given}`, {
+        hint: `see ${kairos('schema ls')}`,
+      })
     await this.#cell.submit(requestOf(schemaUnbind, { name, target }))
   }
 
@@ -128,7 +131,7 @@ export class Registry {
     const [target] = this.row(name).bindings
     if (target !== undefined)
       throw new CodedError('E_SCHEMA_BOUND', `${name} is bound to ${target}`, {
-        hint: `run \`kairos schema unbind ${name} ${target}\` first`,
+        hint: `run ${kairos(`schema unbind ${name} ${target}`)} first`,
       })
     await this.#cell.submit(requestOf(schemaRemove, { name }))
   }
@@ -136,14 +139,14 @@ export class Registry {
   #subject(name: string): { compatibility: Compatibility; versions: string[] } {
     const found = subjects.get(this.#cell.tree, name)
     if (found !== undefined) return found
-    throw new CodedError('E_SCHEMA_UNKNOWN', `the cell has no schema ${name}`, { hint: 'see `kairos schema ls`' })
+    throw new CodedError('E_SCHEMA_UNKNOWN', `the cell has no schema ${name}`, { hint: `see ${kairos('schema ls')}` })
   }
 
   #requireFree(target: string, name: string): void {
     const other = bindings.get(this.#cell.tree, target) ?? name
     if (other !== name)
       throw new CodedError('E_SCHEMA_BOUND', `${decodeTarget(target)} is bound to the schema ${other}`, {
-        hint: `run \`kairos schema unbind ${other} ${decodeTarget(target)}\` first`,
+        hint: `run ${kairos(`schema unbind ${other} ${decodeTarget(target)}`)} first`,
       })
   }
 

@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { bearerOf, type Admit, type Credentials } from '../../../base/http/caller.ts'
 import type { Tokens } from './types.ts'
@@ -20,7 +21,7 @@ export function admitTokens(load: () => Promise<Tokens>): Admit {
         'E_UNAUTHORIZED',
         'this node is neither a full nor a light node, so it cannot check capability tokens',
         {
-          hint: 'call a full node of the token’s cell with --api URL (`kairos peers` shows the roles), or use this node’s own api.token',
+          hint: `call a full node of the token’s cell with --api URL (${kairos('peers')} shows the roles), or use this node’s own api.token`,
         },
       )
     })

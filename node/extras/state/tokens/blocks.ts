@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { ACTION_PATTERN, intersect, MAX_RIGHTS, type Right } from '../../../base/http/right-list.ts'
 
@@ -62,7 +63,7 @@ export function readBlocks([first = '', ...later]: readonly string[]): Grant {
   return grant
 }
 
-export function invalidToken(message: string, hint = 'copy the whole token as `kairos token create` printed it') {
+export function invalidToken(message: string, hint = `copy the whole token as ${kairos('token create')} printed it`) {
   return new CodedError('E_TOKEN_INVALID', message, { hint })
 }
 
@@ -102,5 +103,5 @@ function expiryOf(time: number): string {
 
 function outsideGrammar(block: number): CodedError {
   const message = `block ${block} of the token holds something other than rights and an expiry`
-  return invalidToken(message, 'a node runs no Datalog; narrow tokens with `kairos token narrow`')
+  return invalidToken(message, `a node runs no Datalog; narrow tokens with ${kairos('token narrow')}`)
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import type { Resource } from '../../../base/http/rights.ts'
@@ -62,7 +63,7 @@ function lacking({ subject, rights, issued = rights }: CallerInit, action: strin
 
 function forbiddenBy(rule: string, call: string): CodedError {
   return new CodedError('E_FORBIDDEN', `${rule} of the policy forbids ${call}`, {
-    hint: 'the operator can read the rule with `kairos policy get`',
+    hint: `the operator can read the rule with ${kairos('policy get')}`,
   })
 }
 

@@ -1,5 +1,6 @@
 import { InvalidArgumentError, type Command } from 'commander'
 import { seriesKey } from '../../../../protocols/readings/series.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import type { Io } from '../../../base/cli/io.ts'
@@ -85,7 +86,7 @@ function registerCreate(token: Command, io: Io): void {
     .description('issue a token for a program, and print it')
     .requiredOption(
       '--allow <right>',
-      'ACTION or ACTION:PREFIX; repeat it (see `kairos token actions`)',
+      `ACTION or ACTION:PREFIX; repeat it (see ${kairos('token actions')})`,
       repeatedArgument,
     )
     .option('--where <tag=value>', 'limit a right such as readings.read:home to the series with this tag', oneTag)

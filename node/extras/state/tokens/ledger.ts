@@ -6,6 +6,7 @@ import {
   type FeatureRequest,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { TokenBuckets } from '../../../../protocols/shared/token-bucket.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
@@ -74,7 +75,7 @@ export class Ledger {
     const obstacle = obstacleToRenewal(grant, renewUntil)
     if (obstacle !== undefined)
       throw new CodedError('E_TOKEN_NOT_RENEWABLE', obstacle, {
-        hint: 'ask the operator for a new token: `kairos token create NAME --renew-for 30d`',
+        hint: `ask the operator for a new token: ${kairos('token create NAME --renew-for 30d')}`,
       })
     const ratePerSecond = Math.min(MAX_RENEWALS_PER_SECOND, (1000 * RENEWALS_PER_LIFETIME) / lifetimeMs)
     if (!this.#renewals.take(name, { ratePerSecond, burst: RENEWAL_BURST }, performance.now()))
@@ -105,7 +106,7 @@ export class Ledger {
     const start = isSubject ? `${name}/` : names.find((known) => known.endsWith(`/${name}`))
     if (start === undefined)
       throw new CodedError('E_TOKEN_UNKNOWN', `the cell has no token with the subject or id ${name}`, {
-        hint: '`kairos token ls` lists the tokens; those that have expired are forgotten',
+        hint: `${kairos('token ls')} lists the tokens; those that have expired are forgotten`,
       })
     const revoked = await execute(this.#cell, tokenRevoke, { start })
     const subject = start.split('/')[0]!

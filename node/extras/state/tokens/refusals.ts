@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, isCase, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Tokens } from './types.ts'
@@ -12,7 +13,7 @@ export function withLastingExpiry({ clock }: NodeContext, check: Tokens['authent
     await clock.remember()
     if (!clock.isUnconfirmed) throw error
     throw new CodedError('E_UNAUTHORIZED', messageOf(error), {
-      hint: 'the clock of this node is unconfirmed, so the node checks expiry against the later of its two times; ask the operator to look at `kairos time`',
+      hint: `the clock of this node is unconfirmed, so the node checks expiry against the later of its two times; ask the operator to look at ${kairos('time')}`,
       details: error.details,
     })
   }

@@ -1,4 +1,5 @@
 import { featureMapHasEntries } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { someOf } from '../../../base/cli/text.ts'
 import { optionalService } from '../../../base/host/feature.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -10,5 +11,5 @@ export async function endTokensOf(node: NodeContext, peerId: string): Promise<st
   if (!featureMapHasEntries(node.cellState!.tree, 'tokens')) return []
   const subjects = await (await node.load(tokens)).endIssuedBy(peerId)
   if (subjects.length === 0) return []
-  return [`The tokens that it issued for ${someOf(subjects)} have ended; make new ones with \`kairos token create\`.`]
+  return [`The tokens that it issued for ${someOf(subjects)} have ended; make new ones with ${kairos('token create')}.`]
 }

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import type { Tree } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Grant } from './blocks.ts'
 import { endOf, keys, MAX_KEYS, records, stolen } from './commands.ts'
@@ -72,7 +73,7 @@ export function endError(standing: TokenStatus, { expires }: Grant, now: number)
   const isExpired = standing === 'valid' || now >= expires
   const message = isExpired ? `the token expired at ${new Date(expires).toISOString()}` : REASONS[standing]
   return new CodedError('E_UNAUTHORIZED', message, {
-    hint: 'ask the operator for a new token: `kairos token create`',
+    hint: `ask the operator for a new token: ${kairos('token create')}`,
     details: isExpired ? { kind: 'token-expired' } : undefined,
   })
 }

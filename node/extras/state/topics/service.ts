@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { isSubject, MAX_MESSAGE_BYTES, sizeOf } from '../../../../protocols/topics/index.ts'
 import { mayRead, PRIVATE } from '../../../base/host/audience.ts'
@@ -71,7 +72,7 @@ function checkMessage({ subject, data }: Publication): void {
     })
   if (sizeOf(data) > MAX_MESSAGE_BYTES)
     throw new CodedError('E_TOPIC_TOO_LARGE', `the message has ${sizeOf(data)} bytes, and the limit is 64 KiB`, {
-      hint: 'store large data with `kairos add`, and publish the CID',
+      hint: `store large data with ${kairos('add')}, and publish the CID`,
     })
   if (typeof data === 'string' && !data.isWellFormed())
     throw new CodedError('E_INVALID_INPUT', 'the message holds half of a surrogate pair', { hint: 'send it as bytes' })

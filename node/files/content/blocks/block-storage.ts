@@ -1,5 +1,6 @@
 import type { CID } from 'multiformats/cid'
 import type { MultihashDigest } from 'multiformats/hashes/interface'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
@@ -70,8 +71,7 @@ export class BlockStorage {
     this.#init = init
     this.#directory = new StoreDirectory(init.path)
     this.#files = new OldFiles(init.path)
-    const hint =
-      'free some space, for example with `kairos repo gc`, or choose another place with content.path in the configuration'
+    const hint = `free some space, for example with ${kairos('repo gc')}, or choose another place with content.path in the configuration`
     this.#room = new DiskRoom({ path: init.path, writer: 'content', hint, look: () => this.#directory.free() })
     this.#writer = new RunWriter({
       packs: () => this.#opened(),

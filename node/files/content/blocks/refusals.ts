@@ -1,5 +1,5 @@
 import type { CID } from 'multiformats/cid'
-import { phrase, RESTART } from '../../../../protocols/shared/advice.ts'
+import { kairos, phrase, RESTART } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 
 export function tooLarge(cid: CID, bytes: number, maxBytes: number): CodedError {
@@ -10,7 +10,7 @@ export function tooLarge(cid: CID, bytes: number, maxBytes: number): CodedError 
 
 export function overQuota(used: number, quota: number): CodedError {
   return new CodedError('E_QUOTA', `the block store is full: ${used} of ${quota} bytes are used`, {
-    hint: 'raise content.quota_bytes, or unpin something; `kairos repo stat` shows what takes the space',
+    hint: `raise content.quota_bytes, or unpin something; ${kairos('repo stat')} shows what takes the space`,
   })
 }
 

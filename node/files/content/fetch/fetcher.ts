@@ -4,6 +4,7 @@ import type { ComponentLogger, Libp2p, PeerId } from '@libp2p/interface'
 import type { CID } from 'multiformats/cid'
 import * as raw from 'multiformats/codecs/raw'
 import type { BlocksClient } from '../../../../protocols/blocks/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
@@ -284,7 +285,7 @@ export class Fetcher {
     const fact = afterMs === 'at once' ? `nobody offers ${cid}` : `nobody sent ${cid} within ${afterMs / 1000} s`
     const message = `${fact}${absence === undefined ? '' : `: ${absence}`}`
     const problem = operation.problemOf(cid) ?? operation.problem(cid, 'no_providers', message)
-    const hint = `${this.#asked()}; check the CID, or connect a holder with \`kairos peer connect\``
+    const hint = `${this.#asked()}; check the CID, or connect a holder with ${kairos('peer connect')}`
     return new FetchError(message, problem, hint)
   }
 

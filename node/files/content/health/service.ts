@@ -1,5 +1,5 @@
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { counted, someOf } from '../../../base/cli/text.ts'
 import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
@@ -107,7 +107,7 @@ export class HealthService {
       const message = `the node is fetching blocks of ${counted(affected.length, 'pin')} again from a whole copy`
       return [warning('lost blocks', message, suggest`${command('pin status', ['--local'])} shows the progress`)]
     }
-    const remedy = suggest`check that this disk takes writes; start a node that has the content, or add the files again; \`kairos repo verify\` lists them; if the content is gone for good, run ${command('pin rm', [first!.cid, '--all-claims'], { if: 'content-lost' })}`
+    const remedy = suggest`check that this disk takes writes; start a node that has the content, or add the files again; ${kairos('repo verify')} lists them; if the content is gone for good, run ${command('pin rm', [first!.cid, '--all-claims'], { if: 'content-lost' })}`
     return [bad('lost blocks', `blocks are damaged or missing in ${someOf(lost)}`.slice(0, MAX_MESSAGE), remedy)]
   }
 

@@ -1,4 +1,5 @@
 import type { CID } from 'multiformats/cid'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 
 export function stopping(): CodedError {
@@ -6,5 +7,5 @@ export function stopping(): CodedError {
 }
 
 export function unknown(cid: CID): CodedError {
-  return new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, { hint: '`kairos pin ls` lists the pins' })
+  return new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned here`, { hint: `${kairos('pin ls')} lists the pins` })
 }

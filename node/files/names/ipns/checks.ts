@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
 import { timeOf } from '../../pins/index.ts'
 import type { Tree } from '../../../../consensus/cell-state/index.ts'
@@ -20,7 +21,7 @@ export function checkIpns(tree: Tree, untaken: readonly string[], now: number): 
     bad(
       'ipns',
       `${name} follows /ipns/${address}, but no valid record of that address was found since ${timeOf(seen)}`,
-      `ask its publisher, or stop following it: \`kairos name set ${name} @${name}\``,
+      `ask its publisher, or stop following it: ${kairos(`name set ${name} @${name}`)}`,
     ),
   )
   if (untaken.length > 0)
@@ -28,7 +29,7 @@ export function checkIpns(tree: Tree, untaken: readonly string[], now: number): 
       warning(
         'ipns',
         `no other node has the record of ${untaken.join(', ')}`,
-        'check which peers are connected with kairos peers',
+        `check which peers are connected with ${kairos('peers', '')}`,
       ),
     )
   return findings.length > 0 ? findings : [good('ipns', `${published} names published, ${followed.length} followed`)]

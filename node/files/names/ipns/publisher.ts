@@ -1,6 +1,7 @@
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { requestOf, type Generation } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { CellSecrets, CellState } from '../../../mesh/cell/index.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
@@ -141,7 +142,7 @@ export class IpnsPublisher {
     for (const [other, published] of publications.entries(this.#cell.tree))
       if (other !== name && published.address === address)
         throw new CodedError('E_INVALID_INPUT', `${other} is published as /ipns/${address} already`, {
-          hint: `unpublish that name first: \`kairos name unpublish ${other}\``,
+          hint: `unpublish that name first: ${kairos(`name unpublish ${other}`)}`,
         })
   }
 }
@@ -151,6 +152,6 @@ function lastOf(address: string): CodedError {
   return new CodedError(
     'E_INVALID_INPUT',
     `a record of /ipns/${address} has the highest possible sequence number, so no newer record can be published`,
-    { hint: 'publish under another key: `kairos name publish … --key FILE`' },
+    { hint: `publish under another key: ${kairos('name publish … --key FILE')}` },
   )
 }

@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Content } from '../../content/index.ts'
 import { parsePath } from '../../../../protocols/shared/content-path.ts'
@@ -127,6 +128,6 @@ function contentIn(value: string): string {
 /** @throws {CodedError} E_IPNS_UNKNOWN */
 export function refuseUnknownAddress(address: string): never {
   throw new CodedError('E_IPNS_UNKNOWN', `no node of this mesh has a valid record of /ipns/${address}`, {
-    hint: 'another operator must share its name with your cell; fetch an external record with `kairos name import … --outside`, or give it with `--record FILE`; Kubo exports one with `ipfs routing get`',
+    hint: `another operator must share its name with your cell; fetch an external record with ${kairos('name import … --outside')}, or give it with \`--record FILE\`; Kubo exports one with \`ipfs routing get\``,
   })
 }

@@ -1,6 +1,7 @@
 import { privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { requestOf, sleeps } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { notInCell, secretsOf } from '../../../mesh/cell/index.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
@@ -225,12 +226,12 @@ function privateKeyIn(bytes: Uint8Array): Ed25519PrivateKey {
     // Refused below.
   }
   throw new CodedError('E_KEY_INVALID', found, {
-    hint: 'give a key file that `ipfs key export NAME` or `kairos name key NAME` wrote',
+    hint: `give a key file that \`ipfs key export NAME\` or ${kairos('name key NAME')} wrote`,
   })
 }
 
 function unpublished(name: string): CodedError {
   return new CodedError('E_NAME_NOT_PUBLISHED', `${name} is not published`, {
-    hint: `to publish it: \`kairos name publish ${name}\``,
+    hint: `to publish it: ${kairos(`name publish ${name}`)}`,
   })
 }

@@ -1,4 +1,5 @@
 // A data set is a shared name with its content and its copies at other operators (docs/features/sharing.md).
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Asker } from '../../../base/http/caller.ts'
@@ -71,7 +72,7 @@ async function checkRequest(node: NodeContext, { params, caller }: AddCall): Pro
   const { sharedName: name = '', share, with: keepers } = params
   if (params.public || (params.expiresInSeconds ?? 'never') !== 'never')
     throw new CodedError('E_PARAMETER', 'a shared name cannot be combined with --for or --public', {
-      hint: `leave them out; \`kairos name rm ${name}\` removes the name later, and \`kairos pin add @${name} --follow --public\` publishes it`,
+      hint: `leave them out; ${kairos(`name rm ${name}`)} removes the name later, and ${kairos(`pin add @${name} --follow --public`)} publishes it`,
     })
   const names = await node.load(pinNames)
   names.checkNew(name)

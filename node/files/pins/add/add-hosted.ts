@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import type { PinStatusDocument, PinWait } from '../schemas.ts'
@@ -24,7 +25,7 @@ export async function* untilHosted(
     if (JSON.stringify(status.hosts) !== JSON.stringify(last?.hosts)) yield (last = status)
     const open = status.hosts?.filter(({ host, state }) => hosts.includes(host) && state !== 'held') ?? []
     if (open.length === 0) return
-    const hint = `the cell keeps trying; \`kairos pin status ${status.cid}\` shows the copy`
+    const hint = `the cell keeps trying; ${kairos(`pin status ${status.cid}`)} shows the copy`
     // One refusal does not end the wait for the hosts that are still fetching.
     for (const { state, message } of open.some(({ state }) => state === 'fetching') ? [] : open)
       if (state in CODES) throw new CodedError(CODES[state as keyof typeof CODES], message, { hint })

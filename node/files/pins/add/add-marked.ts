@@ -1,4 +1,5 @@
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { isNameOrLabel } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
@@ -41,7 +42,7 @@ export async function addMarked(
     const pin = await pins.add(cid, options, asker)
     if (!isPublicPin(cell.tree, cid)) return pin
     throw new CodedError('E_INVALID_INPUT', `${cid} stays public, because a public pin follows a name for it`, {
-      hint: 'run `kairos pin add @NAME --follow --no-public`; `kairos name followed` lists the names',
+      hint: `run ${kairos('pin add @NAME --follow --no-public')}; ${kairos('name followed')} lists the names`,
     })
   }
   await cell.read()

@@ -8,6 +8,7 @@ import {
   type WaitFlags,
   showWaiting,
 } from '../../pins/index.ts'
+import { elsewhere, formatCommand, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { AddRow } from '../../content/index.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
@@ -93,21 +94,25 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
 }
 
 function tellOfSharing(io: Io, { shared, hosts = [], pinName, ...flags }: Job): void {
-  const allow = `kairos host allow ${shared?.cell} --space SIZE`
+  const allow = elsewhere('host allow', [`${shared?.cell}`, '--space', 'SIZE'], { on: 'cells' })
   for (const { host, state, message } of hosts) {
     if (state === 'refused' || state === 'full')
-      warn(io, `${host} has no copy of this version. It gets one when its operator runs \`${allow}\`.`)
+      warn(io, `${host} has no copy of this version. It gets one when its operator runs ${formatCommand(allow)}.`)
     if (state === 'full') warn(io, printable(`${message}.`))
   }
   if (hosts.some(({ state }) => state === 'full') && flags.versions.some(([, { number = 1 }]) => number > 1))
-    warn(io, `Earlier versions take space there too. \`kairos du ${shared?.cell}\` shows them to that operator.`)
+    warn(
+      io,
+      suggest`Earlier versions take space there too. ${elsewhere('du', [`${shared?.cell}`], { on: 'cells' })} shows them to that operator.`
+        .text,
+    )
   const readers = [...new Set([flags.share ?? [], flags.with ?? []].flat())].filter((word) => word !== 'none')
   if (readers.length === 0) return
   if (shared?.isReadable === false)
-    warn(io, 'Others cannot read this version by name yet. `kairos status` shows who is away, or what is awaited.')
+    warn(io, `Others cannot read this version by name yet. ${kairos('status')} shows who is away, or what is awaited.`)
   const next = shared
     ? ` as @${shared.cell}/${pinName}; repeat this command to publish a new version`
-    : ' by its CID, which `kairos share ls` shows them; add --name NAME to share a name too'
+    : ` by its CID, which ${kairos('share ls')} shows them; add --name NAME to share a name too`
   advise(io, `shared with ${readers.join(', ')}${next}`)
 }
 

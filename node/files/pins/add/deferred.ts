@@ -1,4 +1,4 @@
-import { command, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
+import { command, elsewhere, kairos, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Loss } from '../../../base/host/departure.ts'
@@ -134,7 +134,7 @@ export class DeferredPins {
     await this.errands.runNow()
     const { name } = this.#init.self
     const message = await this.#describe(name)
-    const remedy = `\`kairos pin ls --local\` on ${name} lists its pins; add the content on another node, or give it up with \`kairos pin rm CID\``
+    const remedy = suggest`${elsewhere('pin ls', ['--local'])} on ${name} lists its pins; add the content on another node, or give it up with ${elsewhere('pin rm', ['CID'])}`
     return message === undefined ? [] : [{ message, remedy, code: 'E_DRAIN_STALLED' }]
   }
 
@@ -148,7 +148,7 @@ export class DeferredPins {
   async findings(): Promise<Finding[]> {
     const message = await this.#describe()
     if (message === undefined) return []
-    const remedy = suggest`${this.#advise()}; \`kairos pin ls --local --stale\` lists the pins of this node`
+    const remedy = suggest`${this.#advise()}; ${kairos('pin ls --local --stale')} lists the pins of this node`
     return [warning('deferred pins', message, remedy)]
   }
 
@@ -156,7 +156,7 @@ export class DeferredPins {
   #advise(): string | Advice {
     const { errand, error } = this.errands.problem ?? {}
     if (errand === undefined || isCellAway(error))
-      return 'the node submits these pins once its cell works again, and `kairos status` shows what the cell lacks'
+      return `the node submits these pins once its cell works again, and ${kairos('status')} shows what the cell lacks`
     const giveUp = command('pin rm', [errand.cid], { if: 'chosen' })
     return codeOf(error) === 'E_PIN_SHORT'
       ? suggest`add a member with ${command('invite', ['--role', 'full'])}, or remove every pin of this content with ${giveUp}, and add it again with a lower --rmin`

@@ -1,4 +1,5 @@
 import { MAX_PINS_AT_ONCE, pinOf, withExpiredClaims, type Claim } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { ClaimEdit } from './claim-edit.ts'
 import { editClaims, isPlain, type Proposer } from './claim-writer.ts'
@@ -119,5 +120,5 @@ export async function expireClaims(proposer: Proposer, now: number): Promise<num
 }
 
 export function notPinned(cid: string): CodedError {
-  return new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned`, { hint: '`kairos pin ls` lists the pins' })
+  return new CodedError('E_PIN_UNKNOWN', `${cid} is not pinned`, { hint: `${kairos('pin ls')} lists the pins` })
 }

@@ -11,6 +11,7 @@ import {
   type PinSpec,
   type Tree,
 } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { assertInvariant } from '../../../../protocols/shared/invariant.ts'
 import { nameFollow, nameUnfollow } from '../follow-commands.ts'
@@ -95,7 +96,7 @@ async function propose(proposer: Proposer, edit: ClaimEdit): Promise<void> {
     // A pinset from before claims were stored may have any number of names that follow to one CID.
     if (!hasStored) return proposePlainly(proposer, edit)
     throw new CodedError('E_FEATURE_FULL', `${crowded[0]} already has ${MAX_CLAIMS} claims, which is the limit`, {
-      hint: '`kairos pin ls CID` lists them',
+      hint: `${kairos('pin ls CID')} lists them`,
     })
   }
   const pins = pinChangesOf(edit, proposer.self)

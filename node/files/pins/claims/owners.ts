@@ -1,6 +1,7 @@
 // Which features own a pin, and which right it takes to end or weaken what they hold (docs/features/pins.md, "Who may end a claim").
 import { isDeepStrictEqual } from 'node:util'
 import { MEMORY_PIN_NAME, strongestTerms, type Terms } from '../../../../consensus/cell-state/index.ts'
+import { elsewhere, kairos, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Caller } from '../../../base/http/caller.ts'
 import { ALL_RESOURCES, mayAccess } from '../../../base/http/rights.ts'
@@ -18,12 +19,12 @@ interface Owner {
   action?: string
   resource?: string
   /** The feature's own way to give the content up. */
-  instead: string
+  instead: string | Advice
   /** What is lost when the pin is removed behind the feature's back. Absent if that is the usual way. */
   cost?: string
 }
 
-const OF_GLYPH: Owner = { what: 'a glyph', action: 'glyph.write', instead: '`kairos glyph update` replaces it' }
+const OF_GLYPH: Owner = { what: 'a glyph', action: 'glyph.write', instead: `${kairos('glyph update')} replaces it` }
 
 const OWNERS: Readonly<Record<string, (id: string) => Owner>> = {
   readings(id) {
@@ -32,26 +33,26 @@ const OWNERS: Readonly<Record<string, (id: string) => Owner>> = {
       what: `kept readings of ${signal}`,
       action: 'readings.forget',
       resource: signal,
-      instead: '`kairos signal forget` on a full node removes them',
+      instead: suggest`${elsewhere('signal forget')} on a full node removes them`,
       cost: 'exports, charts and proofs that need these blocks fail',
     }
   },
   folder: (id) => ({
     what: `the history or a link of the folder ${id}`,
-    instead: '`kairos folder prune` releases old versions',
+    instead: `${kairos('folder prune')} releases old versions`,
     cost: 'the versions and links that need these blocks cannot be read',
   }),
   host: (id) => ({
     what: `the hosted copy of the cell ${id.split('/')[0]}`,
     action: 'host.write',
-    instead: '`kairos host free` frees what that cell has released, and `kairos host rm` ends the hosting',
+    instead: `${kairos('host free')} frees what that cell has released, and ${kairos('host rm')} ends the hosting`,
     cost: 'that cell has lost its copy here',
   }),
   model: (id) => ({
     what: `a version of the model ${id}`,
     action: 'model.write',
     resource: id,
-    instead: '`kairos model rm` removes the model',
+    instead: `${kairos('model rm')} removes the model`,
     cost: 'that version can no longer be loaded',
   }),
   token: (id) => ({
@@ -74,7 +75,7 @@ const OWNERS: Readonly<Record<string, (id: string) => Owner>> = {
     instead: 'the cell unpins them when they are old',
     cost: 'these epochs can no longer be read by their CID',
   }),
-  memory: () => ({ what: 'memory of the cell’s nodes', instead: '`kairos memory keep` says how long it stays' }),
+  memory: () => ({ what: 'memory of the cell’s nodes', instead: `${kairos('memory keep')} says how long it stays` }),
   practice: () => ({ what: 'a kept session of practice', instead: 'the Practice room forgets it' }),
   glyph: () => OF_GLYPH,
   [PRIVATE_GLYPH]: () => OF_GLYPH,
@@ -153,6 +154,6 @@ function requireRight(caller: Caller, cid: string, by: string): void {
   if (caller.subject !== undefined && by === `token:${caller.subject}`) return
   const who = action === undefined ? 'the owner of a full node' : `a caller of a full node with the right ${action}`
   throw new CodedError('E_FORBIDDEN', `${cid} holds ${what}, which ${caller.name} cannot remove or take over`, {
-    hint: `${instead}; only ${who} can end or weaken this claim`,
+    hint: suggest`${instead}; only ${who} can end or weaken this claim`,
   })
 }

@@ -1,4 +1,5 @@
 import { requestOf, type Claim, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { PRIVATE } from '../../../base/host/audience.ts'
 import { setShare, shares } from '../../../mesh/shares/index.ts'
@@ -116,7 +117,7 @@ function refuseExtension(cid: string, was: Claim, is: Claim, { mayProlong, mayWi
       'E_INVALID_INPUT',
       `only the root block of ${cid} is public, and this would publish all of it`,
       {
-        hint: `first run \`kairos pin add ${cid} --mode recursive\` with --public or --no-public`,
+        hint: `first run ${kairos(`pin add ${cid} --mode recursive`)} with --public or --no-public`,
       },
     )
 }

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { defineCodec } from '../../../../protocols/shared/codec.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { bad, warning, type Finding } from '../../../base/host/findings.ts'
@@ -73,12 +74,12 @@ export class Removals {
       return (at > now - DAY_MS ? bad : warning)(
         `removed pins of ${by.replace(':', ' ')}`,
         `${pins} removed that held ${what}: ${cost}`,
-        `kairos pin add ${cid} --wait brings the last one back if a node still has it; kairos journal ls --kind call lists the removals`,
+        `${kairos(`pin add ${cid} --wait`, '')} brings the last one back if a node still has it; ${kairos('journal ls --kind call', '')} lists the removals`,
       )
     })
     if (byOwner.size <= MAX_FINDINGS) return findings
     const rest = `pins of ${byOwner.size - MAX_FINDINGS} more owners were removed`
-    return [...findings, warning('removed pins', rest, 'kairos journal ls --kind call lists the removals')]
+    return [...findings, warning('removed pins', rest, `${kairos('journal ls --kind call', '')} lists the removals`)]
   }
 
   /** @returns the removals that remain */

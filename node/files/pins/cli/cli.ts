@@ -1,4 +1,5 @@
 import { Option, type Command } from 'commander'
+import { hintOf, kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import {
   examples,
@@ -97,7 +98,7 @@ function registerAdd(pin: Command, io: Io): void {
     .option('--origins <addresses>', 'comma-separated multiaddrs of peers that have the content', listArgument)
     .option('--local', 'on a light node, pin on this node only instead of in its cell')
     .option('--follow', 'for a @NAME, also pin each new version; the previous one stays until the new one is pinned')
-    .option('--with <cells>', 'have these other operators keep a copy; see `kairos host`', listArgument)
+    .option('--with <cells>', `have these other operators keep a copy; see ${kairos('host')}`, listArgument)
     .option('--without <cells>', 'have these operators release their copy', listArgument)
     .option(
       '--share <cells>',
@@ -150,7 +151,7 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
       throw new CodedError('E_USAGE', 'a host keeps one fixed version, so leave out --follow')
     if (share !== undefined)
       throw new CodedError('E_USAGE', 'the versions of a name are shared with that name: leave out --share', {
-        hint: 'run `kairos name set NAME CID --share CELLS`',
+        hint: `run ${kairos('name set NAME CID --share CELLS')}`,
       })
     const pin = await followed(client, meant, options as PinOptions, marks)
     if (marks.public === true && !marks.outside && /\//.test(meant))
@@ -178,7 +179,7 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
     if (typeof options.expiresInSeconds === 'number' && pin.expires === null && pin.added !== undefined)
       io.note(
         printable(
-          `it does not expire while it is a version of ${someOf(Object.keys(pin.added))}; \`kairos name rm\` drops a version`,
+          `it does not expire while it is a version of ${someOf(Object.keys(pin.added))}; ${kairos('name rm')} drops a version`,
         ),
       )
     return told(io, pin, show)
@@ -229,7 +230,7 @@ async function remove(io: Io, text: string, allClaims: true | undefined, show: S
     return [outcome, ...droppedText(versions)].join('\n')
   })
   if (remaining.some(({ kind }) => kind !== 'owner' && kind !== 'name') && io.flags.json === undefined)
-    advise(io, `\`kairos pin rm ${cid} --all-claims\` ends these claims, too`)
+    advise(io, `${kairos(`pin rm ${cid} --all-claims`)} ends these claims, too`)
 }
 
 /** @returns undefined where no pin follows the name: then the content that it stands for is meant */
@@ -278,14 +279,14 @@ async function each(io: Io, texts: string[], act: (text: string, show: Show) => 
   if (failed.length === 0) return
   const [first] = failed
   const message = `${failed.length} of ${texts.length} failed, the others are done; the first: ${messageOf(first)}`
-  throw new CodedError(codeOf(first), message, { hint: first instanceof CodedError ? first.hint : undefined })
+  throw new CodedError(codeOf(first), message, { hint: first instanceof CodedError ? hintOf(first) : undefined })
 }
 
 async function told(io: Io, pin: PinDocument, show: Show): Promise<void> {
   if (io.flags.quiet === undefined && io.flags.json === undefined)
     advise(
       io,
-      `${pin.allocations.length > 0 ? 'agreed' : 'kept on this node only'}; \`kairos pin status\` tells when it is held`,
+      `${pin.allocations.length > 0 ? 'agreed' : 'kept on this node only'}; ${kairos('pin status')} tells when it is held`,
     )
   await shown(io, pin, show)
 }
@@ -356,7 +357,7 @@ function registerLs(pin: Command, io: Io): void {
       text: (pins, isFirst) => textOf(io, pins, () => pinsText(pins, isFirst, widthOf(io))),
     })
     if (hidden > 0 && !io.flags.json)
-      io.note(`\`kairos memory ls\` lists ${counted(hidden, 'more pin')}, of snapshots and journals.`)
+      io.note(`${kairos('memory ls')} lists ${counted(hidden, 'more pin')}, of snapshots and journals.`)
     if (role === 'light' && !flags.local && !io.flags.json && !io.flags.quiet) await showOwnPins(io, client, flags)
   })
   examples(
@@ -380,7 +381,7 @@ async function tellOfHistory(io: Io, client: Client, text: string): Promise<void
     await io.write(
       `\nOther versions, which stay pinned:\n${narrowTable(['VERSION', 'TIME', 'CID'], rows, widthOf(io), { ids: ['CID'] })}`,
     )
-  if (next !== null) noteCut(io, `\`kairos name history ${shellWord(name)} --all\` lists them all`)
+  if (next !== null) noteCut(io, `${kairos(`name history ${shellWord(name)} --all`)} lists them all`)
 }
 
 /** `pin add --local` makes pins that the cell does not list. */
@@ -388,7 +389,7 @@ async function showOwnPins(io: Io, client: Client, flags: LookFlags): Promise<vo
   const { pins, next } = await client.ask(listPins, { ...queryOf(flags), after: undefined, local: true })
   if (pins.length === 0) return
   await io.write(`\nOn this node only:\n${pinsText(pins, true, widthOf(io))}`)
-  if (next !== null) advise(io, '`kairos pin ls --local` lists the pins that this node keeps by itself')
+  if (next !== null) advise(io, `${kairos('pin ls --local')} lists the pins that this node keeps by itself`)
 }
 
 /** IPFS Cluster's names for groups of states. */

@@ -1,6 +1,7 @@
 import { peerIdFromString } from '@libp2p/peer-id'
 import { CID } from 'multiformats/cid'
 import { isDraining, pinsHeldBy, seats } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { shellWord, someOf } from '../../../base/cli/text.ts'
@@ -49,8 +50,8 @@ export async function moveOnlyCopies(
   const pins = someOf(found.map(({ name, fileName, cid }) => name || fileName || cid))
   const word = shellWord(namesOf(node)(peerId))
   const remedy = isRunning
-    ? `\`kairos pin status ${found[0]!.cid}\` and \`kairos pin plan\` say why no other member takes a copy`
-    : `start the members that \`kairos pin status ${found[0]!.cid}\` names`
+    ? `${kairos(`pin status ${found[0]!.cid}`)} and ${kairos('pin plan')} say why no other member takes a copy`
+    : `start the members that ${kairos(`pin status ${found[0]!.cid}`)} names`
   return [{ message: `${word} may have the only copy of ${pins}`, remedy }]
 }
 

@@ -1,6 +1,7 @@
 // The content that a node keeps without its cell, which only that node knows of.
 import { CID } from 'multiformats/cid'
 import { code as RAW } from 'multiformats/codecs/raw'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { someOf } from '../../../base/cli/text.ts'
 import type { Going, Loss } from '../../../base/host/departure.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -33,7 +34,7 @@ async function awaitHolders(node: NodeContext, signal: AbortSignal): Promise<Los
   return [
     {
       message: `${node.membership.self.name} may have the only copy of ${someOf(found)}, which no holder has fetched yet`,
-      remedy: `\`kairos pin status ${found[0]}\` says what the holders wait for`,
+      remedy: `${kairos(`pin status ${found[0]}`)} says what the holders wait for`,
     },
   ]
 }
@@ -61,7 +62,7 @@ async function findOwnPins(node: NodeContext, signal: AbortSignal): Promise<Loss
   return [
     {
       message: `${name} may have the only copy of ${someOf(found)}, which it has pinned for itself`,
-      remedy: `\`kairos pin ls --local\` on ${name} lists these pins; keep each with \`kairos pin add CID --wait\` on a full node, or drop it with \`kairos pin rm CID\` on ${name}`,
+      remedy: suggest`${elsewhere('pin ls', ['--local'])} on ${name} lists these pins; keep each with ${elsewhere('pin add', ['CID', '--wait'])} on a full node, or drop it with ${elsewhere('pin rm', ['CID'])} on ${name}`,
     },
   ]
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { backoffMs } from '../../../../protocols/shared/backoff.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
@@ -53,7 +54,7 @@ export async function releaseFor(
   const reason = await waitForCopy(pins, to, asker.signal, isHeldEnough)
   if (reason !== undefined)
     throw new CodedError('E_TIMEOUT', `${from} stays pinned, because the new version is not held: ${reason}`, {
-      hint: `the new version is pinned too; when \`kairos pin status ${to}\` shows its copies, run the command again`,
+      hint: `the new version is pinned too; when ${kairos(`pin status ${to}`)} shows its copies, run the command again`,
     })
   await pins.remove(from, asker, which)
 }

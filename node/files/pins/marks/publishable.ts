@@ -1,5 +1,6 @@
 import { CID } from 'multiformats/cid'
 import { pinOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { parsePath } from '../../../../protocols/shared/content-path.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { followedLinks, isInline, isLeaf } from '../../content/index.ts'
@@ -40,7 +41,7 @@ export async function requirePublishable(node: NodeContext, path: string, signal
   const risk = await publishingRisk(node, path, signal)
   if (risk === undefined) return
   throw new CodedError('E_INVALID_INPUT', `${risk}; publishing it could expose private content`, {
-    hint: `add the files again, or start the node that added them; or check it with \`kairos ls ${path}\`, and as the owner publish it with \`kairos pin add --confirm-public\``,
+    hint: `add the files again, or start the node that added them; or check it with ${kairos(`ls ${path}`)}, and as the owner publish it with ${kairos('pin add --confirm-public')}`,
   })
 }
 

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { good, warning, type Finding } from '../../../base/host/findings.ts'
 import { faultTolerance, linkBetween, type LinkMap } from './link-map.ts'
 
@@ -5,7 +6,7 @@ import { faultTolerance, linkBetween, type LinkMap } from './link-map.ts'
 const MAX_NAMED = 10
 const CLOSE_GAPS =
   'voters that have just started need a few seconds to connect directly; if the warning stays, forward the TCP port ' +
-  'of one voter of each pair on its router, or add a relay on a public host with `kairos invite --role relay`'
+  `of one voter of each pair on its router, or add a relay on a public host with ${kairos('invite --role relay')}`
 
 /** What `kairos doctor` says about the links between voters. */
 export function checkLinks(voters: readonly string[], map: LinkMap, nameOf: (peerId: string) => string): Finding {

@@ -1,5 +1,5 @@
 import { Option } from 'commander'
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { leaveAsOperator, leaveCell } from '../routes.ts'
 import { awaitStop } from '../../../base/cli/await-stop.ts'
@@ -55,9 +55,9 @@ async function leaveMesh(io: Io, { yes }: Flags): Promise<void> {
     else if (!io.flags.json) {
       const who = `the other operators${row.needsOwnVotes ? ' and the other validators of this cell' : ''}`
       // The command cannot end without this line, so --quiet does not hide it.
-      io.stderr.write(`waiting until ${who} have run \`kairos validator vote ${row.motion.slice(0, 12)}\`\n`)
+      io.stderr.write(`waiting until ${who} have run ${kairos(`validator vote ${row.motion.slice(0, 12)}`)}\n`)
       io.note(
-        'After Ctrl-C the motion stays open, and this command resumes. `kairos validator withdraw` takes it back.',
+        `After Ctrl-C the motion stays open, and this command resumes. ${kairos('validator withdraw')} takes it back.`,
       )
     }
   }

@@ -1,6 +1,6 @@
 // What a node does when its own state says that it has left its cell.
 import { configurationOf, memberOf, rosterEntry, type Tree } from '../../../../consensus/cell-state/index.ts'
-import { JOIN_AGAIN, suggest } from '../../../../protocols/shared/advice.ts'
+import { elsewhere, JOIN_AGAIN, suggest } from '../../../../protocols/shared/advice.ts'
 import { certificateCodec, founderOf, type Certificate } from '../../../../protocols/admission/index.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { hasVote, originOf, type Place } from './membership-queries.ts'
@@ -23,7 +23,7 @@ export function departureOf(
   return hasVote(configurationOf(tree), memberOf(tree, self.peerId)!.id) ? 'unfinished' : 'left'
 }
 
-const RETURN_HINT = suggest`to join again, run \`kairos invite\` on a member of the cell and ${JOIN_AGAIN} in this directory, which keeps its data`
+const RETURN_HINT = suggest`to join again, run ${elsewhere('invite')} on a member of the cell and ${JOIN_AGAIN} in this directory, which keeps its data`
 
 /** @param consequence - what the node cannot do */
 export function hasLeft(cell: string, consequence: string): CodedError {

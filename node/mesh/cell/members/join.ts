@@ -1,5 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
-import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
+import { kairos, RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { requestJoin, type OpenStream } from '../../../../protocols/raft/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
@@ -53,6 +53,6 @@ export async function joinCell(init: JoinInit): Promise<number | undefined> {
 
 function nobody(): CodedError {
   return new CodedError('E_NO_QUORUM', 'no other member of the cell is connected, so this one cannot join it', {
-    hint: suggest`start a member of the cell, or connect to one with \`kairos peer connect\`; ${IF_LOST}`,
+    hint: suggest`start a member of the cell, or connect to one with ${kairos('peer connect')}; ${IF_LOST}`,
   })
 }

@@ -31,6 +31,7 @@ import {
   type Member,
   type Ticket,
 } from '../../../../protocols/admission/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { folded, type CellRecord } from '../../membership/index.ts'
 import type { Commands, Request } from '../commands.ts'
@@ -204,7 +205,7 @@ export function originOf({ genesis, self: { cell } }: Place): Origin {
 }
 
 export function unknownMember(name: string): CodedError {
-  const hint = '`kairos members` lists them'
+  const hint = `${kairos('members')} lists them`
   return new CodedError('E_MEMBER_UNKNOWN', `${name} is not a member of this cell`, { hint })
 }
 

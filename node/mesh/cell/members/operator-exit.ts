@@ -3,7 +3,7 @@ import { decidesAlone } from '../../../../consensus/chain/sites.ts'
 import { attestedOf } from '../../../../consensus/cell-state/index.ts'
 import { isPending } from '../../../../consensus/chain/governance.ts'
 import type { MeshState, Motion } from '../../../../consensus/chain/types.ts'
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { optionalService } from '../../../base/host/feature.ts'
@@ -98,7 +98,7 @@ async function* leaveWithoutVote(node: NodeContext, signal: AbortSignal): AsyncG
       'E_NOT_VALIDATOR',
       `${cell} has no vote, and no other operator has made the motion to leave${failure === undefined ? '' : `: ${messageOf(failure)}`}`,
       {
-        hint: `try again, or ask another operator to run \`kairos validator move remove-operator ${cell}\``,
+        hint: suggest`try again, or ask another operator to run ${elsewhere('validator move remove-operator', [cell], { on: 'cells' })}`,
       },
     )
   const open = findRemoval(chain.state, cell)
@@ -113,7 +113,7 @@ async function propose(node: NodeContext): Promise<OperatorExitRow> {
       'E_MEMBER_LAST',
       `${cell} is the only operator with a vote, so the mesh cannot go on without it`,
       {
-        hint: 'to end the mesh, stop its nodes with `kairos stop`',
+        hint: `to end the mesh, stop its nodes with ${kairos('stop')}`,
       },
     )
   const open = findRemoval(chain.state, cell)

@@ -1,5 +1,6 @@
 import type { MeshState } from '../../../../consensus/chain/types.ts'
 import { FOUNDER_RAFT_ID } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
@@ -73,7 +74,7 @@ export class RaftIdentity {
 
 function unadmitted({ cell }: { cell: string }): CodedError {
   return new CodedError('E_NO_QUORUM', `the cell ${cell} starts only after the validators have admitted its operator`, {
-    hint: 'keep this node running; `kairos status` says whose vote is awaited',
+    hint: `keep this node running; ${kairos('status')} says whose vote is awaited`,
     details: { kind: 'not-admitted' },
   })
 }

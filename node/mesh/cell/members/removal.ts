@@ -10,6 +10,7 @@ import {
 import { hasVeto } from '../../../../consensus/chain/validators.ts'
 import type { Cell } from '../../../../consensus/raft/index.ts'
 import { certificateCodec } from '../../../../protocols/admission/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import type { Log } from '../../../base/telemetry/log.ts'
@@ -114,7 +115,7 @@ export class Removals {
     if (on) await this.#requireDispensable(peerId)
     if (on && !(await this.#release(peerId)))
       throw new CodedError('E_TIMEOUT', `the chain still needs the signature or the vote of ${name}`, {
-        hint: `start ${name}, check that \`kairos chain status\` shows a running chain, and run the command again`,
+        hint: `start ${name}, check that ${kairos('chain status')} shows a running chain, and run the command again`,
       })
     await commands.submit(requestOf(memberSleeps, { peerId, on }))
     if (!on) return
@@ -170,7 +171,7 @@ export class Removals {
         'E_MEMBER_UNKNOWN',
         `${this.#nameOf(peerId)} belongs to the cell ${cell}, and only a node’s own cell can revoke it`,
         {
-          hint: `run the command on a full node of ${cell}; to remove that whole operator, run \`kairos validator move remove-operator ${cell}\``,
+          hint: `run the command on a full node of ${cell}; to remove that whole operator, run ${kairos(`validator move remove-operator ${cell}`)}`,
         },
       )
     const isInvited = cell !== undefined && cell !== membership.self.cell && membership.verifier.isInvited(cell)
@@ -199,13 +200,13 @@ export class Removals {
     if (isLast()) {
       const name = this.#nameOf(peerId)
       const hasOthers = (this.#init.chain()?.state.operators?.length ?? 0) > 1
-      const exit = hasOthers ? '; `kairos leave --operator` takes the whole cell out of the mesh' : ''
+      const exit = hasOthers ? `; ${kairos('leave --operator')} takes the whole cell out of the mesh` : ''
       throw new CodedError('E_MEMBER_LAST', `${name} is the only voter, and a cell needs one that is always on`, {
         hint:
           joiner === undefined
-            ? 'first invite a full node (`kairos invite --role full`) and start it, or run `kairos member always-on NAME` for a member that sleeps' +
+            ? `first invite a full node (${kairos('invite --role full')}) and start it, or run ${kairos('member always-on NAME')} for a member that sleeps` +
               exit
-            : `start ${this.#nameOf(joiner)} if it is stopped, and wait until \`kairos members\` shows it as a voter; if it is gone for good, invite another full node`,
+            : `start ${this.#nameOf(joiner)} if it is stopped, and wait until ${kairos('members')} shows it as a voter; if it is gone for good, invite another full node`,
       })
     }
     await this.#requireQuorumWithout(peerId)
@@ -228,7 +229,7 @@ export class Removals {
       'E_MEMBER_NEEDED',
       `the cell would have no quorum without the vote of ${this.#nameOf(peerId)}, because this node does not reach ${away.join(', ')}`,
       {
-        hint: 'start the voters that are away, or first run `kairos member rm NAME --lost` for one that is lost for good',
+        hint: `start the voters that are away, or first run ${kairos('member rm NAME --lost')} for one that is lost for good`,
       },
     )
   }
@@ -253,7 +254,7 @@ export class Removals {
     if (await comesTrue(() => !hasVote(cell.configuration, raftId), HAND_OVER_TIMEOUT_MS)) return
     const name = this.#nameOf(peerId)
     throw new CodedError('E_TIMEOUT', `the vote was not handed over yet, so ${name} still votes and can connect`, {
-      hint: `keep ${name} running, start or remove the voters that do not answer in \`kairos members\`, and run the command again`,
+      hint: `keep ${name} running, start or remove the voters that do not answer in ${kairos('members')}, and run the command again`,
     })
   }
 

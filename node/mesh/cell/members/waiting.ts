@@ -1,5 +1,6 @@
 import { certificateOf, memberOf, revocationOf, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { certificateCodec } from '../../../../protocols/admission/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { clock } from '../../../base/host/monotonic-clock.ts'
 
@@ -17,7 +18,7 @@ export async function comesTrue(holds: () => boolean, withinMs = READ_TIMEOUT_MS
 /** @throws {CodedError} E_TIMEOUT with this message */
 export async function until(holds: () => boolean, otherwise: string, withinMs?: number): Promise<void> {
   if (!(await comesTrue(holds, withinMs)))
-    throw new CodedError('E_TIMEOUT', otherwise, { hint: '`kairos members` shows which members respond' })
+    throw new CodedError('E_TIMEOUT', otherwise, { hint: `${kairos('members')} shows which members respond` })
 }
 
 /** A new full node is ready a moment before its cell lists it, so a command that names it waits for that. */

@@ -1,4 +1,4 @@
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, elsewhere, suggest } from '../../../../protocols/shared/advice.ts'
 import { bad, diagnosed, good, warning, type Finding } from '../../../base/host/findings.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import { describeEstranged, listEstranged, type EstrangedParts } from './estranged.ts'
@@ -10,7 +10,7 @@ export function checkGeneration(parts: Pick<Parts, 'cell'> & EstrangedParts): Fi
   const [estranged] = listEstranged(parts)
   if (estranged !== undefined) {
     const message = `the cell is split: ${describeEstranged(estranged)}`
-    return [diagnosed(warning('cell generation', message, 'see what `kairos doctor` says on that node'))]
+    return [diagnosed(warning('cell generation', message, suggest`see what ${elsewhere('doctor')} says on that node`))]
   }
   const rivals = cell.generations.list().filter(({ hasLeader }) => hasLeader)
   if (rivals.length > 0) {

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { isLeftBehind, members, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { founderOf, type Genesis } from '../../../../protocols/admission/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { someOf } from '../../../base/cli/text.ts'
 import { openDatabase, VERSION_WITH_PARTS, type Database } from '../../../base/storage/database.ts'
@@ -89,10 +90,8 @@ export class Lookout {
 }
 
 const HINTS = {
-  recover:
-    'nothing was changed. Run `kairos recover`, which asks them whether the cell still works, and name a node that is in the wrong hands with --stolen',
-  restore:
-    'nothing was changed. To try the backup out, run `kairos restore FILE --try`. To replace a machine, let the new one join with a ticket. To take the cell back on purpose, first stop all its full nodes. If a node is in the wrong hands, run `kairos recover --backup FILE --stolen NAME`',
+  recover: `nothing was changed. Run ${kairos('recover')}, which asks them whether the cell still works, and name a node that is in the wrong hands with --stolen`,
+  restore: `nothing was changed. To try the backup out, run ${kairos('restore FILE --try')}. To replace a machine, let the new one join with a ticket. To take the cell back on purpose, first stop all its full nodes. If a node is in the wrong hands, run ${kairos('recover --backup FILE --stolen NAME')}`,
 }
 
 /** @throws {CodedError} E_RECOVERY_REFUSED unless `living` is empty */

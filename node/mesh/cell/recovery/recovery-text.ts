@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { counted, printable } from '../../../base/cli/text.ts'
 import type { NamedNode, RecoveryPlan } from './recovery-plan.ts'
 
@@ -20,7 +21,7 @@ export function planText(plan: RecoveryPlan): string {
     '  All that is public or shared, and the access of every other node.',
     leftBehind.length > 0 &&
       `Left behind: ${namesIn(leftBehind)}. They may have later work, or may have recovered the cell too.\n` +
-        '  They could form a second cell, and you must then choose one history with `kairos recover`.',
+        `  They could form a second cell, and you must then choose one history with ${kairos('recover')}.`,
     revoked.length > 0 && `Revoked for good: ${namesIn(revoked)}.`,
   ]
   return lines.filter((line) => line !== false).join('\n')
@@ -30,9 +31,9 @@ export function planText(plan: RecoveryPlan): string {
 export function nextStepsText({ cell, generation, leftBehind, revoked }: RecoveryPlan, self: string): string {
   const open = leftBehind.filter(({ peerId }) => !revoked.some((node) => node.peerId === peerId))
   const lines = [
-    'Start this node with `kairos up` or `kairos run`, and add members with `kairos invite`.',
-    'Check `kairos share ls`, end what you had withdrawn without this node, and run `kairos share confirm`.',
-    open.length > 0 && 'Revoke each old member that is lost for good with `kairos member rm NAME --lost`.',
+    `Start this node with ${kairos('up')} or ${kairos('run')}, and add members with ${kairos('invite')}.`,
+    `Check ${kairos('share ls')}, end what you had withdrawn without this node, and run ${kairos('share confirm')}.`,
+    open.length > 0 && `Revoke each old member that is lost for good with ${kairos('member rm NAME --lost')}.`,
     open.length > 0 && 'To bring an old member back, run `cell rejoin` there before you start it.',
     'If the mesh has other operators, they must accept the new generation by a motion:',
     `  validator move generation ${cell} ${generation} --member ${self}`,

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { CID } from 'multiformats/cid'
 import type { CommittedEntry } from '../../../../consensus/raft/index.ts'
 import { commandCodec, root, type Halt, type Mark } from '../../../../consensus/cell-state/index.ts'
-import { ASK_RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
+import { ASK_RECOVER, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { writeFileDurable } from '../../../base/storage/files.ts'
 import { storageError } from '../../../base/storage/storage-error.ts'
@@ -53,6 +53,6 @@ export async function refuseDiverged(directory: string): Promise<void> {
 /** The hint covers both cases: this node's state is wrong, or the leader's is. */
 function diverged(directory: string, message: string): CodedError {
   return new CodedError('E_STATE_DIVERGED', message, {
-    hint: suggest`run ${ASK_RECOVER}, and keep the old ${directory} for a report. If most members stopped like this, the leader was wrong: stop it, remove ${join(directory, FILE)} on the others, start them, and take it out with kairos member rm`,
+    hint: suggest`run ${ASK_RECOVER}, and keep the old ${directory} for a report. If most members stopped like this, the leader was wrong: stop it, remove ${join(directory, FILE)} on the others, start them, and take it out with ${kairos('member rm', '')}`,
   })
 }

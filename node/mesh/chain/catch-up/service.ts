@@ -2,6 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import type { MeshState, Verify } from '../../../../consensus/chain/index.ts'
 import type { Participant } from '../../../../consensus/chain/participation/participant.ts'
 import type { Checkpoint } from '../../../../consensus/light/text.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { askPath } from '../../../../protocols/sync/index.ts'
@@ -105,7 +106,7 @@ export class CatchUp {
     while (localChain.state.height < checkpoint.height) {
       if (signal.aborted || performance.now() > deadline)
         throw new CodedError('E_TIMEOUT', `this node has not reached epoch ${checkpoint.height} yet`, {
-          hint: 'the node keeps trying; `kairos chain status` shows its progress',
+          hint: `the node keeps trying; ${kairos('chain status')} shows its progress`,
         })
       await rest(POLL_MS, signal)
     }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { buffer } from 'node:stream/consumers'
 import { recoveryText } from '../../../../consensus/light/recovery.ts'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { exportEpoch, listEpochs, showEpoch } from '../routes.ts'
 import type { EpochRow } from '../schemas.ts'
@@ -111,7 +112,7 @@ async function heightOf(client: Client, epoch: number | string | undefined): Pro
     'E_INVALID_INPUT',
     `among the newest ${MAX_LISTED} epochs, ${how} have a CID that begins with ${epoch}`,
     {
-      hint: 'give its height; `kairos epoch ls` lists them',
+      hint: `give its height; ${kairos('epoch ls')} lists them`,
     },
   )
 }
@@ -126,7 +127,7 @@ function registerVerify(epoch: Command, io: Io): void {
   trustFlags(command).action(async (file: string, flags: TrustFlags) => {
     const { verifyEpochFile } = await import('./epoch-file.ts')
     const { verifyTrusting } = await import('../proofs/cli-trust.ts')
-    const bytes = await readBounded(file, 'give a file that `kairos epoch export` wrote', io.signal)
+    const bytes = await readBounded(file, suggest`give a file that ${elsewhere('epoch export')} wrote`, io.signal)
     const verified = await verifyTrusting(io, flags, { file: bytes }, (trust) => verifyEpochFile(bytes, trust))
     await io.document(
       verified,

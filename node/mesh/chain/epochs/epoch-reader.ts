@@ -11,6 +11,7 @@ import {
 import { buildExport, type ExportChain } from '../../../../consensus/light/build-export.ts'
 import { genesisCodec } from '../../../../protocols/admission/codec.ts'
 import type { Genesis } from '../../../../protocols/admission/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { MAX_PROOF_BYTES } from '../../../../protocols/sync/index.ts'
 import { machineTime } from '../../../base/host/wall-clock.ts'
@@ -183,7 +184,7 @@ export class EpochReader {
         'E_EPOCH_UNKNOWN',
         `there is no epoch ${wanted}: the recovery at epoch ${recovered} skipped it`,
         {
-          hint: '`kairos chain status` lists the recoveries',
+          hint: `${kairos('chain status')} lists the recoveries`,
         },
       )
     const what = last === 0 ? 'no epoch is final yet' : `epochs ${oldest} to ${last} are kept here`

@@ -2,6 +2,7 @@ import type { PeerId } from '@libp2p/interface'
 import { certificateCodec, openBlock, plain } from '../../../../consensus/chain/index.ts'
 import { isThin, thinned } from '../../../../consensus/chain/thin-block.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { SyncClient, SyncEpoch } from '../../../../protocols/sync/index.ts'
 import type { StoredEpoch } from '../chain.ts'
@@ -47,7 +48,7 @@ export class WholeEpochs {
         return (this.#last = { ...stored, block })
     }
     throw new CodedError('E_EPOCH_THIN', `this node has epoch ${height} without its summaries, and no peer sent them`, {
-      hint: 'check with `kairos peers` that a full node or a witness is connected, or run the command there',
+      hint: `check with ${kairos('peers')} that a full node or a witness is connected, or run the command there`,
     })
   }
 

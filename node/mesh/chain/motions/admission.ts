@@ -6,6 +6,7 @@ import { isVersion9, withWeight } from '../../../../consensus/chain/sites.ts'
 import type { Change, MeshState, Motion } from '../../../../consensus/chain/types.ts'
 import { includesKey, isQuorum, powerOf } from '../../../../consensus/chain/validators.ts'
 import { parseTicket, strictKeyFrom } from '../../../../protocols/admission/index.ts'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { weightOf } from '../../../../protocols/shared/weight.ts'
@@ -38,11 +39,11 @@ export async function inviteOperator(
   const voters = withWeight(state.operators)
   if (cellState === undefined || !voters.some((one) => one.cell === membership.self.cell))
     throw new CodedError('E_NOT_IN_ROLE', 'only a full node of an operator with a vote can invite an operator', {
-      hint: '`kairos validators` lists these nodes',
+      hint: `${kairos('validators')} lists these nodes`,
     })
   if (state.operators.some((one) => one.cell === cell || one.name === cell))
     throw new CodedError('E_INVALID_INPUT', `${cell} is an operator already`, {
-      hint: `choose another name; to add a machine to ${cell}, run \`kairos invite\` there, and to change its vote, run \`kairos validator move operator --cell ${cell} --weight N\``,
+      hint: suggest`choose another name; to add a machine to ${cell}, run ${elsewhere('invite')} there, and to change its vote, run ${kairos(`validator move operator --cell ${cell} --weight N`)}`,
       details: { kind: 'operator-exists' },
     })
   const weight = chosen ?? Math.min(...voters.map((one) => one.weight))

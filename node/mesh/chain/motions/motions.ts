@@ -13,7 +13,7 @@ import { MAX_MOTION_HEIGHTS, MOVE_WINDOW } from '../../../../consensus/chain/lim
 import { isVersion9 } from '../../../../consensus/chain/sites.ts'
 import { includesKey } from '../../../../consensus/chain/validators.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
-import { RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
+import { kairos, RECOVER, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sha256 } from '../../../../protocols/shared/sha256.ts'
 import { sign } from '../../../../protocols/shared/signature.ts'
@@ -175,13 +175,13 @@ function find({ motions }: MeshState, id: Uint8Array): Motion | undefined {
 function refusedMotion(code: string): CodedError {
   const why = ERRORS[code]?.meaning ?? 'the rules of the chain do not allow that'
   return new CodedError('E_MOTION_REFUSED', `${why} (${code})`, {
-    hint: '`kairos validators` shows the set, `kairos validator motions` what is being voted on',
+    hint: `${kairos('validators')} shows the set, ${kairos('validator motions')} what is being voted on`,
   })
 }
 
 export function unknownMotion(id: string): CodedError {
   return new CodedError('E_MOTION_UNKNOWN', `no open motion has an id that begins with ${id}`, {
-    hint: '`kairos validator motions` lists them; a motion that has ended accepts no votes',
+    hint: `${kairos('validator motions')} lists them; a motion that has ended accepts no votes`,
   })
 }
 
@@ -189,7 +189,7 @@ function ended({ state }: MotionRow, code = 'E_MOTION_UNKNOWN'): CodedError {
   const how =
     state === 'carried' ? 'has passed' : state === 'lapsed' || state === 'open' ? 'has lapsed' : `was ${state}`
   return new CodedError(code, `the motion ${how} already`, {
-    hint: '`kairos validator motions` lists the open motions, and `kairos validator move` makes a new one',
+    hint: `${kairos('validator motions')} lists the open motions, and ${kairos('validator move')} makes a new one`,
   })
 }
 
@@ -199,7 +199,7 @@ function notIncluded(): CodedError {
     'E_OUTCOME_UNKNOWN',
     'it is not in an epoch yet, because validators with more than a third of the voting power are offline',
     {
-      hint: suggest`nothing is lost: it goes into the next epoch; \`kairos validators\` shows who is connected, and ${RECOVER} helps if they are gone for good`,
+      hint: suggest`nothing is lost: it goes into the next epoch; ${kairos('validators')} shows who is connected, and ${RECOVER} helps if they are gone for good`,
     },
   )
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { list, printable, someOf } from '../../../base/cli/text.ts'
 import type { FailedMotion } from '../schemas.ts'
@@ -38,7 +39,7 @@ export function motionText(motion: MotionDocument): string {
     carried: `carried, holds from epoch ${holdsFrom}`,
     open: `open until ${formatDeadline(motion)}`,
   }
-  const next = `it waits for ${printable(someOf(awaited))} to run \`kairos validator vote ${shortId(id)}\``
+  const next = `it waits for ${printable(someOf(awaited))} to run ${kairos(`validator vote ${shortId(id)}`)}`
   return list([
     ['motion', id],
     ['change', printable(text)],
@@ -53,5 +54,5 @@ export function motionText(motion: MotionDocument): string {
 /** A resolution that the text describes in words has no document to read. */
 function documentPairs({ change, text }: MotionDocument): Pair[] {
   if (change.type !== 'resolution' || change.document === null || !text.includes(change.document)) return []
-  return [['read it', `kairos get ${change.document}`]]
+  return [['read it', kairos(`get ${change.document}`, '')]]
 }

@@ -1,6 +1,6 @@
 // The decisions that wait for this operator, and those of other operators for which this one waits.
 import { includesKey } from '../../../../consensus/chain/validators.ts'
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { someOf } from '../../../base/cli/text.ts'
 import { asUnknown, awaitingOthers, awaitingYou, bad, type Finding } from '../../../base/host/findings.ts'
@@ -28,7 +28,7 @@ export function listWaiting(node: NodeContext): Finding[] {
       awaitingOthers(
         'invitation',
         `${cell} has used its ticket, and is proposed as an operator once its node has caught up`,
-        `keep that node running; \`kairos tasks\` shows why if this lasts`,
+        `keep that node running; ${kairos('tasks')} shows why if this lasts`,
       ),
     ),
   ]
@@ -44,7 +44,7 @@ function describeMotion(node: NodeContext, row: MotionRow): Finding[] {
     const document = change.type === 'resolution' && text.endsWith(`${change.document}`) ? change.document : null
     const first =
       document !== null
-        ? `read it with \`kairos cat ${document}\`, then `
+        ? `read it with ${kairos(`cat ${document}`)}, then `
         : change.type === 'operator-remove'
           ? `move what ${change.cell} hosts for you, then `
           : ''
@@ -88,7 +88,7 @@ function describeAdmission({ chain, membership: { self }, privateKey }: NodeCont
       awaitingOthers(
         'admission',
         `the cell ${self.cell} starts once the validators have admitted its operator`,
-        suggest`keep this node running. With a ticket from \`kairos invite --operator\`, the inviter proposes that by itself. Otherwise ask an operator to run ${move}`,
+        suggest`keep this node running. With a ticket from ${elsewhere('invite', ['--operator'], { on: 'cells' })}, the inviter proposes that by itself. Otherwise ask an operator to run ${move}`,
       ),
     )
   const against = chain.state.operators.filter(({ members }) =>

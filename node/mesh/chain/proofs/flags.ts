@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises'
 import type { Command } from 'commander'
+import type { Advice } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import { readInput } from '../../../base/cli/input.ts'
@@ -48,7 +49,7 @@ export function nodeWordPairs(word: NodeWord | null | undefined): [string, strin
 /** Reads a file or a pipe. It stops one byte past the limit, which is enough to refuse the input. */
 export async function readBounded(
   file: string,
-  hint: string,
+  hint: string | Advice,
   signal: AbortSignal = new AbortController().signal,
   maxBytes?: number,
 ): Promise<Uint8Array> {

@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { cidText } from '../../../../consensus/light/text.ts'
 import { encodeSet } from '../../../../consensus/light/wire.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { writeFileDurable } from '../../../base/storage/files.ts'
@@ -21,7 +22,7 @@ export const base64Of = (bytes: Uint8Array): string => bytes.toBase64()
 export function trustOfNode({ chain: { state, trust }, membership }: NodeContext, asked?: Uint8Array): NodeTrust {
   if (trust.isUnconfirmed)
     throw new CodedError('E_LIGHT_TRUST_EXPIRED', 'nobody has confirmed the epochs of this node since its absence', {
-      hint: 'run `kairos chain follow HEIGHT:CID` with a checkpoint from a node that you trust',
+      hint: `run ${kairos('chain follow HEIGHT:CID')} with a checkpoint from a node that you trust`,
     })
   return {
     node: membership.self.name,

@@ -15,7 +15,7 @@ import type { Facts } from '../../../../consensus/chain/participation/types.ts'
 import type { RecoveryRequest } from '../../../../consensus/chain/recovery/types.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { cidText, parseCheckpoint } from '../../../../consensus/light/text.ts'
-import { adviceOf, suggest, toAdvice } from '../../../../protocols/shared/advice.ts'
+import { adviceOf, elsewhere, kairos, suggest, toAdvice, type Advice } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { spanText, TOLERATED_AHEAD_MS } from '../../time/index.ts'
@@ -143,7 +143,10 @@ export class RecoveryOperations {
     await recovery.round()
     await this.#until(() => recoverer.without === undefined || this.#waitsForPeople)
     if (recoverer.without === undefined && this.#state.recovery?.height === before)
-      throw refusal('new epochs have become final meanwhile, so the request has lapsed', 'see `kairos chain status`')
+      throw refusal(
+        'new epochs have become final meanwhile, so the request has lapsed',
+        `see ${kairos('chain status')}`,
+      )
     return this.status()
   }
 
@@ -158,9 +161,9 @@ export class RecoveryOperations {
     if (!this.#isAhead) return undefined
     const span = spanText(this.#aheadMs)
     if (!decidesAlone(this.#state, this.#cell))
-      return `The chain’s time is still ${span} ahead. To bring it back, each operator runs \`kairos chain recover\` on one of its full nodes.`
+      return `The chain’s time is still ${span} ahead. To bring it back, each operator runs ${kairos('chain recover')} on one of its full nodes.`
     if (cell === undefined)
-      return `The chain’s time is still ${span} ahead. To bring it back, run \`kairos time reset\` on a full node.`
+      return `The chain’s time is still ${span} ahead. To bring it back, run ${kairos('time reset')} on a full node.`
     const { waiting } = await this.recover([], [])
     if (!this.#isAhead) return `The chain’s time went back by ${span}. Verifiers show this as a break in the chain.`
     // The validators have stopped for the recovery, and a chain with a wrong time is better than a halted one.
@@ -168,7 +171,7 @@ export class RecoveryOperations {
     const reasons = waiting.map(({ text }) => `; ${text}`).join('')
     throw refusal(
       `the time of the chain is still ${span} ahead${reasons}`,
-      'start all validators with the right time, and run `kairos time reset` again; `kairos recover --lost NAME` removes one that is lost',
+      `start all validators with the right time, and run ${kairos('time reset')} again; ${kairos('recover --lost NAME')} removes one that is lost`,
     )
   }
 
@@ -180,7 +183,10 @@ export class RecoveryOperations {
     const isSigned = recoverer.pledges.some(({ cell, pledge }) => cell === this.#cell && pledge.signed !== null)
     if (hasSigned(this.#facts) || isSigned) throw alreadySigned()
     if (findRequest(this.#facts)?.isWithdrawn !== false)
-      throw refusal('this operator has not asked for a recovery', '`kairos chain status` shows the state of the chain')
+      throw refusal(
+        'this operator has not asked for a recovery',
+        `${kairos('chain status')} shows the state of the chain`,
+      )
     await recoverer.request({ without: [], accept: [], isWithdrawn: true })
     await recovery.round()
     if (hasSigned(this.#facts)) throw alreadySigned()
@@ -205,7 +211,7 @@ export class RecoveryOperations {
       if (failure === undefined) return this.status()
       throw refusal(
         `no connected node follows a recovery with the checkpoint ${text}, and it confirms no other epoch: ${failure}`,
-        'take the checkpoint from `kairos chain status` on a node that you trust, and connect this node to that one',
+        suggest`take the checkpoint from ${elsewhere('chain status')} on a node that you trust, and connect this node to that one`,
       )
     }
     await recovery.recoverer.trust(checkpoint)
@@ -218,7 +224,7 @@ export class RecoveryOperations {
     await this.#until(isFollowed)
     if (isFollowed()) return this.status()
     throw new CodedError('E_TIMEOUT', 'this node is still downloading the epochs before the recovery', {
-      hint: 'it follows the recovery when it has them; `kairos chain status` shows how far it is',
+      hint: `it follows the recovery when it has them; ${kairos('chain status')} shows how far it is`,
     })
   }
 
@@ -233,10 +239,10 @@ export class RecoveryOperations {
       const command =
         change.type === 'operator-remove'
           ? problems.recoverCommand([change.cell])
-          : `kairos chain recover --accept ${change.members.map(peerIdOf).join(' ')}`
+          : kairos(`chain recover --accept ${change.members.map(peerIdOf).join(' ')}`, '')
       throw new CodedError(
         'E_NO_QUORUM',
-        'the chain is halted, so no motion can be carried: see `kairos chain recover`',
+        `the chain is halted, so no motion can be carried: see ${kairos('chain recover')}`,
         {
           hint: `start the missing validators; if they are gone for good, each remaining operator runs \`${command}\``,
         },
@@ -342,7 +348,7 @@ export class RecoveryOperations {
     const entry = entryOf(this.#cell, cell.tree, state, [])
     if (entry === undefined) return null
     const members = entry.members.map(peerIdOf).join(' ')
-    const motion = `kairos validator move generation ${this.#cell} ${entry.generation} --member ${members}`
+    const motion = kairos(`validator move generation ${this.#cell} ${entry.generation} --member ${members}`, '')
     return { number: entry.generation, motion }
   }
 
@@ -356,7 +362,7 @@ export class RecoveryOperations {
       )
     const unknown = without.find((name) => operatorOf(name, state) === undefined)
     if (unknown !== undefined)
-      throw refusal(`no operator of the chain has the cell ${unknown}`, '`kairos validators` lists the cells')
+      throw refusal(`no operator of the chain has the cell ${unknown}`, `${kairos('validators')} lists the cells`)
     if (without.includes(this.#cell))
       throw refusal(
         `${this.#cell} is the cell of this node`,
@@ -375,7 +381,7 @@ export class RecoveryOperations {
     )
       throw refusal(
         'the chain is not halted: validators with more than two thirds of the power are connected',
-        'a running chain removes an operator by a motion: `kairos validator move remove-operator CELL`',
+        `a running chain removes an operator by a motion: ${kairos('validator move remove-operator CELL')}`,
       )
     const absent = problems.absentCells(state, naming)
     // A node that the operator accepts may be able to connect only because of that.
@@ -421,13 +427,13 @@ function recoveryRow({ statement, certificate }: Recovery, { named }: Naming): R
   }
 }
 
-function refusal(message: string, hint: string): CodedError {
+function refusal(message: string, hint: string | Advice): CodedError {
   return new CodedError('E_RECOVERY_REFUSED', message, { hint })
 }
 
 function alreadySigned(): CodedError {
   return refusal(
     'this cell has signed the recovery, and a signer never votes in the old validator set again',
-    'complete the recovery; to sign one with other operators, run `kairos chain recover` again with another `--without`',
+    `complete the recovery; to sign one with other operators, run ${kairos('chain recover')} again with another \`--without\``,
   )
 }

@@ -1,7 +1,15 @@
 import { withWeight } from '../../../../consensus/chain/sites.ts'
 import type { MeshState, Obstacle, ReportedRecovery } from '../../../../consensus/chain/index.ts'
 import { cidText } from '../../../../consensus/light/text.ts'
-import { command, phrase, RECOVER, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
+import {
+  command,
+  elsewhere,
+  kairos,
+  phrase,
+  RECOVER,
+  suggest,
+  type Advice,
+} from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Naming } from '../documents.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
@@ -11,7 +19,7 @@ export function checkpointText({ height, value }: Pick<ReportedRecovery, 'height
 }
 
 export function recoverCommand(without: readonly string[]): string {
-  return `kairos chain recover${without.length === 0 ? '' : ` --without ${without.join(' ')}`}`
+  return `${kairos('chain recover', '')}${without.length === 0 ? '' : ` --without ${without.join(' ')}`}`
 }
 
 /** The cells of which no full node is connected. */
@@ -26,7 +34,7 @@ export const WAY_OUT = suggest`if they are gone for good, ${RECOVER} finds the w
 
 export function halted(silenceMs: number): CodedError {
   return new CodedError('E_MESH_HALTED', `no epoch has become final for ${Math.floor(silenceMs / 1000)} s`, {
-    hint: suggest`\`kairos validators\` on a validator shows which validators are missing; ${WAY_OUT}`,
+    hint: suggest`${elsewhere('validators')} on a validator shows which validators are missing; ${WAY_OUT}`,
   })
 }
 
@@ -34,7 +42,7 @@ export function recovering(without: readonly string[], waiting: readonly string[
   const terms = without.length === 0 ? '' : ` without ${without.join(', ')}`
   const reasons = waiting.length === 0 ? '' : `: ${waiting.slice(0, 3).join('; ')}`
   return new CodedError('E_CHAIN_RECOVERING', `a recovery${terms} is under way${reasons}`, {
-    hint: '`kairos chain status` shows what it is waiting for',
+    hint: `${kairos('chain status')} shows what it is waiting for`,
   })
 }
 
@@ -85,19 +93,19 @@ export function obstacleText(
       return `cell ${cell} names members or validators that the chain does not accept`
     case 'floor': {
       const leaveOut =
-        cell === own ? 'remove it with `kairos member rm`' : `run \`${recoverCommand([...without, cell].sort())}\``
+        cell === own ? `remove it with ${kairos('member rm')}` : `run \`${recoverCommand([...without, cell].sort())}\``
       return `${named(obstacle.key).name} of cell ${cell} asks for a recovery at epoch ${obstacle.floor}, but the elapsed time explains at most ${obstacle.limit}: check the clocks of the signers; if they are right and this lasts, ${leaveOut}`
     }
     case 'absent':
       return phrase(
-        `${named(obstacle.key).name} of cell ${cell} does not take part: start it, or remove it with \`kairos member rm --lost\``,
+        `${named(obstacle.key).name} of cell ${cell} does not take part: start it, or remove it with ${kairos('member rm --lost')}`,
         command('member rm', [peerIdOf(obstacle.key), '--lost'], {
           if: 'lost',
           ...(cell !== own && { on: 'cells', names: [cell] }),
         }),
       )
     case 'elsewhere':
-      return `${named(obstacle.key).name} of cell ${cell} is at another epoch than this node; if this lasts and \`kairos doctor\` there has no remedy, its cell can remove it with \`kairos member rm\``
+      return suggest`${named(obstacle.key).name} of cell ${cell} is at another epoch than this node; if this lasts and ${elsewhere('doctor')} there has no remedy, its cell can remove it with ${elsewhere('member rm')}`
     case 'unsigned':
       return `${named(obstacle.key).name} of cell ${cell} has not signed yet`
     case 'unaccepted': {

@@ -1,4 +1,5 @@
 import type { PeerId } from '@libp2p/interface'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import type { Codec } from '../../../../protocols/shared/codec.ts'
 import { bytes, defineCanonical, listOf } from '../../../../consensus/chain/fields.ts'
@@ -195,6 +196,6 @@ function proves(inclusion: Inclusion, summary: SignedSummary, author: Uint8Array
 
 function notKept(epoch: number, cell: string): CodedError {
   return new CodedError('E_REPORT_NOT_KEPT', `no full node of the cell ${cell} sent its reports of epoch ${epoch}`, {
-    hint: 'check with `kairos peers` that they are connected; a large cell keeps the reports of recent epochs only. An epoch proves its dissenters without `--report`',
+    hint: `check with ${kairos('peers')} that they are connected; a large cell keeps the reports of recent epochs only. An epoch proves its dissenters without \`--report\``,
   })
 }

@@ -1,7 +1,7 @@
 import { requestOf } from '../../../../consensus/cell-state/index.ts'
 import { chooseHeadline, isSameHeadline } from '../../../../consensus/chain/headline.ts'
 import { hasSummaries, isVersion9 } from '../../../../consensus/chain/sites.ts'
-import { command, suggest } from '../../../../protocols/shared/advice.ts'
+import { command, elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { peerIdOf } from '../../../../protocols/shared/peer-of-key.ts'
 import { someOf } from '../../../base/cli/text.ts'
@@ -75,11 +75,11 @@ export async function removeSite(node: Parts, peer: string): Promise<{ peerId: s
   const isLight = lightSites.get(cellState.tree, peerId) !== undefined
   if (!isLight && signalSites.get(cellState.tree, peerId) === undefined)
     throw new CodedError('E_SITE_UNKNOWN', `${name} is not a signal site of the cell ${cell}`, {
-      hint: '`kairos doctor` names the silent sites; run the command on a full node of the site’s own cell',
+      hint: `${kairos('doctor')} names the silent sites; run the command on a full node of the site’s own cell`,
     })
   if (pool.isSiteReporting(peerId))
     throw new CodedError('E_SITE_REPORTS', `${name} still reports a signal, so it would become a site again`, {
-      hint: `stop ${name}, or run \`kairos config set ${isLight ? 'phase.light_site false' : 'signal.source none'}\` on it and restart it; if it has a signal with --chain, remove that; then try again`,
+      hint: suggest`stop ${name}, or run ${elsewhere('config set', isLight ? ['phase.light_site', 'false'] : ['signal.source', 'none'])} on it and restart it; if it has a signal with --chain, remove that; then try again`,
     })
   await cellState.submit(requestOf(isLight ? lightSiteRemove : siteRemove, { peerId }))
   return { peerId, name }

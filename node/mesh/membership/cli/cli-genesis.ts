@@ -1,5 +1,6 @@
 import { InvalidArgumentError, type Command } from 'commander'
 import type { Founder, Genesis } from '../../../../protocols/admission/index.ts'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { durationArgument, examples, longFlag, type Register } from '../../../base/cli/program.ts'
@@ -57,7 +58,7 @@ function registerCreate(genesis: Command, io: Io): void {
         ...(flags.epoch === undefined ? {} : { epochMs: Math.round(flags.epoch * 1000) }),
       })
       await io.write(genesisText(made))
-      io.note(`mesh ${meshIdOf(made)}; each founder adopts it: kairos init --genesis FILE`)
+      io.note(`mesh ${meshIdOf(made)}; each founder adopts it: ${kairos('init --genesis FILE', '')}`)
     })
   examples(command, 'kairos genesis create alpha-1.json beta-1.json --weight 3 --name ours')
 }
@@ -83,7 +84,7 @@ async function readFounder(file: string): Promise<Founder> {
     return JSON.parse(text) as Founder
   } catch (cause) {
     throw new CodedError('E_GENESIS_INVALID', `${file} holds no founder’s entry`, {
-      hint: 'a founder prints it with `kairos init --founder`',
+      hint: suggest`a founder prints it with ${elsewhere('init', ['--founder'])}`,
       cause,
     })
   }

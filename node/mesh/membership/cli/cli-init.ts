@@ -8,6 +8,7 @@ import {
   type Genesis,
   type Role,
 } from '../../../../protocols/admission/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Config } from '../../../base/config/schema.ts'
 import { addressAdvice, configuredScope } from '../address-advice.ts'
@@ -39,7 +40,7 @@ export const register: Register = (program, io) => {
     .option('--cell <cell>', 'name of its cell, the group of one operator’s nodes')
     .option('--listen <address...>', 'multiaddrs to listen on')
     .addOption(profileOption())
-    .option('--founder', 'print the public entry for `kairos genesis create` instead of creating a mesh')
+    .option('--founder', `print the public entry for ${kairos('genesis create')} instead of creating a mesh`)
     .addOption(
       new Option('--genesis <file>', 'use this genesis, which must list this node as a founder').conflicts('founder'),
     )
@@ -57,7 +58,7 @@ export async function init(io: Io, place: Workplace, flags: InitFlags): Promise<
   // Most meshes stay on one LAN, so that is no cause for advice.
   const advice = mesh && scope !== 'lan' ? addressAdvice(scope, config.network, false) : undefined
   if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
-  advise(io, `next: kairos up${mesh === undefined ? ' TICKET' : ''}`)
+  advise(io, `next: ${mesh === undefined ? kairos('up TICKET', '') : kairos('up', '')}`)
 }
 
 /** @param settings - by dotted key; they override those of the flags */
@@ -97,7 +98,7 @@ async function adopt(place: Workplace, file: string): Promise<{ genesis: Genesis
   const founder = founderOf(genesis, peerId)
   if (founder === undefined)
     throw new CodedError('E_NOT_FOUNDER', `${file} does not list this node (${peerId}) as a founder`, {
-      hint: 'send the entry that `kairos init --founder` prints to the author of the genesis, or join with a ticket',
+      hint: `send the entry that ${kairos('init --founder')} prints to the author of the genesis, or join with a ticket`,
     })
   await requireFree(place, (files) => meshIdOf(files.genesis) === meshIdOf(genesis))
   return { genesis, founder }

@@ -1,4 +1,5 @@
 import { Option } from 'commander'
+import { elsewhere, formatCommand, kairos } from '../../../../protocols/shared/advice.ts'
 import { registerTickets } from './cli-tickets.ts'
 import { inviteMember, type InviteDocument } from '../routes.ts'
 import { LINK_PREFIX } from '../../../../protocols/admission/constants.ts'
@@ -106,7 +107,7 @@ async function announce(io: Io, document: InviteDocument, link: boolean): Promis
   if (document.leftOut !== undefined) advise(io, describeLeftOut(document.leftOut))
   for (const advice of [document.twoVoters, isOnLan ? undefined : document.warning])
     if (advice !== undefined) advise(io, `${advice.message}\n${advice.remedy}`)
-  if (!link) io.note('Next, on the new machine: kairos up TICKET')
+  if (!link) io.note(`Next, on the new machine: ${formatCommand(elsewhere('up', ['TICKET']), '')}`)
 }
 
 function describeSeat({ operator, cell }: InviteDocument): string[] {
@@ -116,7 +117,7 @@ function describeSeat({ operator, cell }: InviteDocument): string[] {
   const need = isNeeded
     ? `While the machines of ${cell} are off, the chain halts: votes and T_global wait, and the other owners’ files and shares keep working. For a friend who only keeps copies, add --weight 0.`
     : `The chain goes on while the machines of ${cell} are off${weight === 0 ? '' : ', as long as over two thirds of the power are on'}.`
-  const others = `Once ${cell} has joined, \`kairos status\` asks ${someOf(awaited)} to vote on the admission.`
+  const others = `Once ${cell} has joined, ${kairos('status')} asks ${someOf(awaited)} to vote on the admission.`
   return [`The ticket gives ${cell} ${vote}. ${need}`, ...(awaited.length > 0 ? [others] : [])]
 }
 
@@ -126,6 +127,6 @@ function describeLeftOut(leftOut: NonNullable<InviteDocument['leftOut']>): strin
   )
   return (
     `The ticket has no room for ${printable(someOf([...new Set(hosts)]))}.\n` +
-    'A machine that reaches this node only there must add --at ADDRESS, as `kairos help join` shows.'
+    `A machine that reaches this node only there must add --at ADDRESS, as ${kairos('help join')} shows.`
   )
 }

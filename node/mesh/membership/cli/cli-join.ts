@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { limitText } from '../../../base/host/member-limit.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
@@ -28,7 +29,7 @@ export const register: Register = (program, io) => {
       'multiaddrs (with /p2p/) of other full nodes of the cell that have the rights of the ticket’s signer',
     )
     .addOption(profileOption())
-    .addOption(tpmOption('use this TPM if the ticket requires one, and for `kairos attest`'))
+    .addOption(tpmOption(`use this TPM if the ticket requires one, and for ${kairos('attest')}`))
     .option('--dry-run', 'only show who has made the ticket, and what it grants')
     // There are several parts if a ticket was pasted with line breaks and without quotes.
     .action((parts: string[], flags: JoinFlags) => (flags.dryRun ? preview : join)(io, parts.join(' '), flags))
@@ -69,7 +70,7 @@ async function join(io: Io, pasted: string, flags: JoinFlags): Promise<void> {
     ]),
   )
   if (opensUp) io.note('The node will listen on port 18789 of all addresses. Only members can connect to it.')
-  advise(io, 'next: kairos up')
+  advise(io, `next: ${kairos('up', '')}`)
 }
 
 /** @param settings - by dotted key; they override those of the flags */

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { advise, noteCut, type Io } from '../../../base/cli/io.ts'
@@ -25,13 +26,13 @@ export function registerTickets(invite: Command, io: Io): void {
   const removing = invite
     .command('rm')
     .description('void a ticket on every node of the cell; the nodes that have joined with it stay')
-    .argument('<id>', 'an id from `kairos invite ls`, or the ticket or link itself')
+    .argument('<id>', `an id from ${kairos('invite ls')}, or the ticket or link itself`)
     .action(async (given: string) => {
       const document = await createClient(io).ask(voidTicket, readIdOrTicket(given))
       const { id, wasOpen, joined } = document
       await io.document(document, () => `The ticket ${id} ${wasOpen ? 'is void' : 'was no longer open'}.`)
       const names = printable(someOf(joined.map(({ name }) => name)))
-      if (names !== '') advise(io, `Joined with it: ${names}. \`kairos peer rm NAME\` revokes a node.`)
+      if (names !== '') advise(io, `Joined with it: ${names}. ${kairos('peer rm NAME')} revokes a node.`)
     })
   examples(removing, 'kairos invite rm 3f9c0a71d2', 'kairos invite rm kairos1…')
 }
@@ -40,7 +41,7 @@ function readIdOrTicket(given: string): { id: string } | { ticket: string } {
   if (/kairos1/i.test(given)) return { ticket: given }
   if (TICKET_ID.test(given.toLowerCase())) return { id: given.toLowerCase() }
   throw new CodedError('E_INVALID_INPUT', 'this is neither a ticket nor a ticket’s id', {
-    hint: '`kairos invite ls` lists the ids; give at least four of their characters',
+    hint: `${kairos('invite ls')} lists the ids; give at least four of their characters`,
   })
 }
 

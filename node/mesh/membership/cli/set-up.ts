@@ -4,6 +4,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Command, type Option } from 'commander'
 import { founderOf, meshIdOf, parseGenesis, parseTicket, type Role } from '../../../../protocols/admission/index.ts'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { shellWord } from '../../../base/cli/text.ts'
@@ -104,7 +105,7 @@ async function found(io: Io, place: Workplace, flags: SetUpFlags): Promise<SetUp
   if (flags.genesis === undefined) {
     if (existsSync(join(paths.root, 'mesh')))
       throw new CodedError('E_MEMBERSHIP_MISSING', `the node in ${paths.root} has lost its file genesis`, {
-        hint: 'put the file back, or run `kairos up TICKET` with a ticket of its mesh; for a new node, use another directory',
+        hint: `put the file back, or run ${kairos('up TICKET')} with a ticket of its mesh; for a new node, use another directory`,
       })
     requireFull(flags.role ?? (await loadConfig({ path: paths.config, env })).config.node.role)
   }
@@ -117,7 +118,7 @@ async function found(io: Io, place: Workplace, flags: SetUpFlags): Promise<SetUp
 function requireFull(role: Role): void {
   if (role !== 'full')
     throw new CodedError('E_USAGE', `a ${role} node cannot found a mesh, so it needs a ticket`, {
-      hint: `run \`kairos invite --role ${role}\` on a member of the mesh, and then \`kairos up TICKET\` here`,
+      hint: suggest`run ${elsewhere('invite', ['--role', role])} on a member of the mesh, and then ${kairos('up TICKET')} here`,
     })
 }
 
@@ -130,8 +131,8 @@ async function requireSame(
   const invited = ticket === undefined ? undefined : parseTicket(ticket)
   const adopted = flags.genesis === undefined ? undefined : meshIdOf(parseGenesis(await readText(flags.genesis)))
   const refuse = (what: string, remedy = ''): never => {
-    throw new CodedError('E_ALREADY_MEMBER', `${what}, and \`kairos up\` never replaces a node`, {
-      hint: `${remedy}for a second node, name another directory with --path; to give this node up, run \`kairos stop\` and move ${shellWord(paths.root)} away`,
+    throw new CodedError('E_ALREADY_MEMBER', `${what}, and ${kairos('up')} never replaces a node`, {
+      hint: `${remedy}for a second node, name another directory with --path; to give this node up, run ${kairos('stop')} and move ${shellWord(paths.root)} away`,
     })
   }
   if ((invited?.mesh ?? adopted ?? meshIdOf(genesis)) !== meshIdOf(genesis))
@@ -140,7 +141,7 @@ async function requireSame(
   if ((name ?? role ?? cell) === undefined) return
   const { config } = await loadConfig({ path: paths.config, env })
   if (name !== undefined && name !== config.name)
-    refuse(`this machine has the node ${config.name}`, 'to rename it, use `kairos member rename`; ')
+    refuse(`this machine has the node ${config.name}`, `to rename it, use ${kairos('member rename')}; `)
   if ((role ?? config.node.role) !== config.node.role || (cell ?? config.node.cell) !== config.node.cell)
     refuse(`this machine has a ${config.node.role} node of the cell ${config.node.cell}`)
 }
@@ -157,6 +158,6 @@ async function adjustSettings(io: Io, here: Workplace, { chain }: MembershipFile
   if ((await lockHolder(paths.lock)) === undefined) return atWorkplace(io, (place) => writeConfig(place, changes))
   if (flags.profile === undefined && flags.listen === undefined) return
   throw new CodedError('E_LOCKED', 'the node is running with settings that differ from these flags', {
-    hint: 'run `kairos stop`, and then this command again',
+    hint: `run ${kairos('stop')}, and then this command again`,
   })
 }

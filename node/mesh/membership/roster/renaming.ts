@@ -14,6 +14,7 @@ import {
 } from '../../../../consensus/cell-state/index.ts'
 import { nameSchema } from '../../../../protocols/admission/names.ts'
 import { query } from '../../../../protocols/query/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import type { PeerStatus } from '../../../../protocols/status/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -54,7 +55,7 @@ function notOfCell({ membership }: NodeContext, member: string): CodedError {
   return new CodedError('E_MEMBER_UNKNOWN', `${member} is not a node of the cell ${membership.self.cell}`, {
     hint: isOther
       ? `run the command on a full node of the cell ${cell}`
-      : '`kairos members` and `kairos peers` list the nodes',
+      : `${kairos('members')} and ${kairos('peers')} list the nodes`,
   })
 }
 

@@ -14,6 +14,7 @@ import {
 import { parseTicket, type Ticket } from '../../../../protocols/admission/index.ts'
 import { cellSchema, roleSchema } from '../../../../protocols/admission/names.ts'
 import { query } from '../../../../protocols/query/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { someOf } from '../../../base/cli/text.ts'
@@ -150,12 +151,12 @@ async function findById(node: NodeContext, id: string, signal: AbortSignal): Pro
   const [found, ...others] = known.filter(({ nonce }) => nonce.toHex().startsWith(id))
   if (others.length > 0)
     throw new CodedError('E_INVALID_INPUT', `the ids of several tickets begin with ${id}`, {
-      hint: 'give the whole id, as `kairos invite ls` shows it',
+      hint: `give the whole id, as ${kairos('invite ls')} shows it`,
     })
   if (found !== undefined) return found
   const unasked = gaps.length === 0 ? '' : `, but ${someOf(gaps.map(({ name }) => name))} may have made one`
   throw new CodedError('E_TICKET_UNKNOWN', `no open ticket with the id ${id} is known${unasked}`, {
-    hint: '`kairos invite ls` lists the ids, and `kairos invite rm TICKET` voids a ticket that it does not list',
+    hint: `${kairos('invite ls')} lists the ids, and ${kairos('invite rm TICKET')} voids a ticket that it does not list`,
   })
 }
 

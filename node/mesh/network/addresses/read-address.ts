@@ -1,6 +1,7 @@
 import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { multiaddr, type Multiaddr } from '@multiformats/multiaddr'
+import { elsewhere, suggest, type Advice } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 
 /**
@@ -8,7 +9,10 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
  *
  * @throws {CodedError} E_ADDRESS_INVALID
  */
-export function readAddress(text: string, hint = 'a multiaddr looks like /ip4/192.0.2.7/tcp/18789'): Multiaddr {
+export function readAddress(
+  text: string,
+  hint: string | Advice = 'a multiaddr looks like /ip4/192.0.2.7/tcp/18789',
+): Multiaddr {
   try {
     const address = multiaddr(text)
     if (address.getComponents().length > 0) return address
@@ -24,7 +28,7 @@ export function readAddress(text: string, hint = 'a multiaddr looks like /ip4/19
  * @throws {CodedError} E_ADDRESS_INVALID
  */
 export function readPeerAddress(text: string): Multiaddr {
-  const hint = 'a multiaddr looks like /ip4/192.0.2.7/tcp/18789/p2p/12D3KooW…; `kairos id` prints it on that node'
+  const hint = suggest`a multiaddr looks like /ip4/192.0.2.7/tcp/18789/p2p/12D3KooW…; ${elsewhere('id')} prints it on that node`
   const address = readAddress(text, hint)
   const parts = address.getComponents()
   if (parts.length > 1 && parts.at(-1)?.name === 'p2p') return address

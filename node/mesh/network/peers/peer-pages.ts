@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { counted, printable, someOf } from '../../../base/cli/text.ts'
 import { narrowTable } from '../../../base/cli/narrow.ts'
@@ -49,7 +50,7 @@ export function overviewOfPeers<Row extends Pick<PeerRow, 'name' | 'cell' | 'rol
 export function requireKnownCell(peers: Pick<PeerRow, 'cell'>[], own: string, cell: string | undefined): void {
   if (cell === undefined || cell === own || peers.some((peer) => peer.cell === cell)) return
   throw new CodedError('E_INVALID_INPUT', `this node knows no member of the cell ${cell}`, {
-    hint: '`kairos peers` shows the cells',
+    hint: `${kairos('peers')} shows the cells`,
   })
 }
 

@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises'
 import { dirname, extname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { writeNew } from '../../../base/cli/output.ts'
@@ -38,7 +39,7 @@ export class Exports {
     for (const file of await listExportFiles(this.#node.paths))
       for await (const row of readRows(file)) {
         if (row.type === 'gap')
-          throw refusal(`garbage collection is paused, because ${file} is incomplete`, 'run `kairos recover`')
+          throw refusal(`garbage collection is paused, because ${file} is incomplete`, `run ${kairos('recover')}`)
         if (row.type === 'pin' || 'cid' in row) yield row.type === 'pin' ? row.pin.cid : row.cid
       }
   }
@@ -152,8 +153,7 @@ async function* readRows(file: string): AsyncGenerator<ExportRow> {
     try {
       return exportRow.parse(JSON.parse(line))
     } catch (cause) {
-      const hint =
-        'mend or delete that line, and save the file as UTF-8; `kairos recover --discard` gives the export up'
+      const hint = `mend or delete that line, and save the file as UTF-8; ${kairos('recover --discard')} gives the export up`
       throw new CodedError('E_INVALID_INPUT', `line ${number} of ${file} cannot be read`, { hint, cause })
     }
   }

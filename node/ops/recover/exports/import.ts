@@ -1,4 +1,5 @@
 import { pinOf, requestOf } from '../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { counted } from '../../../base/cli/text.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -114,6 +115,6 @@ async function importPins(
   if (short.size === 0) return []
   return [
     `The cell has too few members for the copies of ${counted(short.size, 'pin')}, such as ${example}, so the import has lowered the minimum to 1. ` +
-      'Add members, and raise it again with `kairos pin add CID --rmin N`.',
+      `Add members, and raise it again with ${kairos('pin add CID --rmin N')}.`,
   ]
 }

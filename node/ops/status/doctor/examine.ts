@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { readdir, statfs } from 'node:fs/promises'
-import { adviceOf } from '../../../../protocols/shared/advice.ts'
+import { adviceOf, kairos } from '../../../../protocols/shared/advice.ts'
 import { measureDisk, noInodes, type DiskUse } from '../../../base/system/disk-space.ts'
 import { runDoctor } from '../routes.ts'
 import { createServer } from 'node:net'
@@ -53,7 +53,7 @@ export async function examine(io: Io, onIncidents: (incidents: Finding[]) => voi
       ...(await Promise.all(local)),
       ...(config === undefined ? [] : [checkConfiguredAddresses(config.network)]),
       ...(config === undefined ? [] : await checkStores(applyConfiguredPaths(paths, config))),
-      { check: 'node', ok: true, isUnknown: true, message: 'not running; start it with kairos run' },
+      { check: 'node', ok: true, isUnknown: true, message: `not running; start it with ${kairos('run', '')}` },
     ]
   }
   return [...(await Promise.all(local)), ...(await askNode(io, paths, running, onIncidents))]
@@ -186,7 +186,7 @@ async function checkPort({ api }: Config): Promise<string> {
     await promise
   } catch (cause) {
     throw new CodedError('E_PORT_TAKEN', `cannot listen on ${api.host}:${api.port} (${codeOf(cause)})`, {
-      hint: 'choose another port with `kairos config set api.port PORT` (0 picks a free one)',
+      hint: `choose another port with ${kairos('config set api.port PORT')} (0 picks a free one)`,
       cause,
     })
   } finally {

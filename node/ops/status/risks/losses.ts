@@ -1,4 +1,5 @@
 import { withWeight } from '../../../../consensus/chain/sites.ts'
+import { kairos, type Advice } from '../../../../protocols/shared/advice.ts'
 import type { ValidatorsDocument } from '../../../mesh/chain/index.ts'
 import { someOf } from '../../../base/cli/text.ts'
 import { advice, good, warning, type Finding } from '../../../base/host/findings.ts'
@@ -23,18 +24,18 @@ export function quorum(voters: number, isVoter: boolean, hasSleeper = false, awa
       check,
       'the other voters are a majority, so the cell would go on if they can reach each other without this node',
     )
-  const remedy = 'Run three full nodes: `kairos invite --role full`.'
+  const remedy = `Run three full nodes: ${kairos('invite --role full')}.`
   if (voters === 2)
     return advice(
       check,
-      'the cell has two voters, so it would stop until `kairos recover` runs on the other',
+      `the cell has two voters, so it would stop until ${kairos('recover')} runs on the other`,
       remedy,
       'add a third full node',
     )
   if (hasSleeper)
     return advice(
       check,
-      'this is the only voter, so the cell would stop until `kairos recover` runs on a member that sleeps',
+      `this is the only voter, so the cell would stop until ${kairos('recover')} runs on a member that sleeps`,
       remedy,
     )
   return advice(
@@ -66,7 +67,7 @@ export function chain({ operators, total }: Pick<ValidatorsDocument, 'operators'
           'the cell removes it or is restored',
           'A cell of four full nodes has four validators and survives the loss of one.',
         ]
-      : ['the others run `kairos recover`', 'Run more full nodes in this cell, or add operators to the mesh.']
+      : [`the others run ${kairos('recover')}`, 'Run more full nodes in this cell, or add operators to the mesh.']
   return advice(check, `this node ${share}, so the chain would halt until ${until}`, remedy)
 }
 
@@ -76,7 +77,7 @@ export interface SingleCopies {
   example: string | undefined
   /** Whether there are more pins than were looked at. */
   isPartial: boolean
-  remedy: string
+  remedy: string | Advice
 }
 
 export function content({ count, example, isPartial, remedy }: SingleCopies): Finding {

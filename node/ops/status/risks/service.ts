@@ -1,4 +1,5 @@
 import { seats, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { asRisk, type Finding } from '../../../base/host/findings.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
@@ -14,7 +15,7 @@ async function findings(node: NodeContext): Promise<Finding[]> {
   const self = membership.self.peerId
   if (cell === undefined || cellState === undefined) {
     const { pinned } = (await content.local.stat()).pins
-    const remedy = 'Pin the content in a cell too: run `kairos pin add CID` on a full node.'
+    const remedy = suggest`Pin the content in a cell too: run ${elsewhere('pin add', ['CID'])} on a full node.`
     return [loss.content({ count: pinned, example: undefined, isPartial: false, remedy })]
   }
   const { voters, sleepers } = cell.status
@@ -36,7 +37,7 @@ async function singleCopies({ pins }: NodeContext, tree: Tree): Promise<loss.Sin
   const { onlyHere, isPartial } = await pins!.census!()
   const remedy =
     seats(tree).length > 1
-      ? '`kairos pin status CID` shows the other holders. Ask for more copies with `kairos pin add CID --rmin 2`, or keep a backup.'
-      : 'Add a full node, or keep a backup from `kairos backup -o FILE`.'
+      ? `${kairos('pin status CID')} shows the other holders. Ask for more copies with ${kairos('pin add CID --rmin 2')}, or keep a backup.`
+      : `Add a full node, or keep a backup from ${kairos('backup -o FILE')}.`
   return { count: onlyHere.length, example: onlyHere[0], isPartial, remedy }
 }

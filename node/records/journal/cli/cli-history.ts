@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { advise, noteCut, type Io } from '../../../base/cli/io.ts'
@@ -74,7 +75,7 @@ async function showRange(io: Io, { points = 60, ...range }: Range): Promise<void
   }
   noteCut(io, await describeGap(createClient(io).ask(journalStatus), range.from))
   if (count === 0)
-    advise(io, 'no coherence was recorded in that time; `kairos journal head` tells when the journal begins')
+    advise(io, `no coherence was recorded in that time; ${kairos('journal head')} tells when the journal begins`)
 }
 
 function rangeText({ from, count, mean, min, max, collapsed, source }: HistoryRow): string {
@@ -91,7 +92,7 @@ async function draw(io: Io, file: string, { points = 400, to = Date.now(), ...ra
   noteCut(io, await describeGap(client.ask(journalStatus), range.from))
   if (rows.length === 0)
     throw new CodedError('E_JOURNAL_EMPTY', 'no coherence was recorded in that time, so there is nothing to draw', {
-      hint: '`kairos journal head` tells when the journal begins',
+      hint: `${kairos('journal head')} tells when the journal begins`,
     })
   const name = range.peer ?? (await client.ask(showId)).name
   const { historyPicture } = await import('./history-picture.ts')

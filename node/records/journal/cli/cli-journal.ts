@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
@@ -83,7 +84,7 @@ function registerList(journal: Command, io: Io): void {
         await io.row(row, (width) => rowText(row, width, names))
         indexes.push(row.index)
       }
-      if (indexes.length === 0) advise(io, 'no such entry; `kairos journal head` tells when the journal begins')
+      if (indexes.length === 0) advise(io, `no such entry; ${kairos('journal head')} tells when the journal begins`)
       if (hasEarlier) advise(io, 'an index with * belongs to an earlier journal, which --json names')
       if ((flags.from ?? flags.to) !== undefined)
         noteCut(io, await describeGap(createClient(io).ask(journalStatus), flags.from))

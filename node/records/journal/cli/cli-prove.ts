@@ -1,5 +1,6 @@
 import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { exportEpoch } from '../../../mesh/chain/index.ts'
 import { createClient, type Client } from '../../../base/cli/client.ts'
@@ -76,14 +77,14 @@ async function adviceOf(proof: Buffer, verb: string[]): Promise<string> {
   const { parseProof } = await import('../../../../consensus/tlog/index.ts')
   const peerId = parseProof(proof.toString())?.checkpoint.origin.split('/')[2]
   const command = verb.map((word) => shellWord(word)).join(' ')
-  return printable(`Anybody can verify it at any time with \`kairos ${command}\`, which must name the node ${peerId}.`)
+  return printable(`Anybody can verify it at any time with ${kairos(command)}, which must name the node ${peerId}.`)
 }
 
 async function fixedAt(client: Client, index: number): Promise<{ size: number; height: number }> {
   const { size, height } = await client.ask(fixedBy, { index })
   if (size !== null && height !== null) return { size, height }
   throw new CodedError('E_JOURNAL_UNFIXED', `no epoch has a report of this node that anchors entry ${index}`, {
-    hint: 'only a node with a signal that feeds the chain sends reports; on such a node, try again in a few seconds, or ask `kairos doctor` whether its reports count',
+    hint: `only a node with a signal that feeds the chain sends reports; on such a node, try again in a few seconds, or ask ${kairos('doctor')} whether its reports count`,
   })
 }
 

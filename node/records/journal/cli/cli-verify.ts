@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Command } from 'commander'
+import { elsewhere, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import { createClient, type Client } from '../../../base/cli/client.ts'
@@ -179,7 +180,7 @@ async function olderOf(place: string): Promise<Older> {
   const head = read === undefined ? (parseCheckpoint(text) ?? parseProof(text)?.checkpoint) : await readHead(read)
   if (head !== undefined) return read === undefined ? { head } : { head, read }
   throw new CodedError('E_JOURNAL_PROOF', `${place}: it contains no journal head`, {
-    hint: 'name a checkpoint, a proof, or a directory that `kairos journal export` wrote',
+    hint: suggest`name a checkpoint, a proof, or a directory that ${elsewhere('journal export')} wrote`,
   })
 }
 

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { counted, folded, printable } from '../../../base/cli/text.ts'
 import type { SyncOverview } from './schema.ts'
@@ -22,7 +23,7 @@ export function formatOverview(overview: SyncOverview, width: number | undefined
   const line = (label: string, value: string, words: string): string =>
     `${label.padEnd(8)}  ${value.padStart(4)}  ${fold(words, width && width - INDENT).join(`\n${' '.repeat(INDENT)}`)}\n`
   const more =
-    moreNodes === 0 ? '' : `(${counted(moreNodes, 'more node')}; \`kairos query coherence --all\` asks each)\n`
+    moreNodes === 0 ? '' : `(${counted(moreNodes, 'more node')}; ${kairos('query coherence --all')} asks each)\n`
   const parts = [
     `${fold(describeSource(overview)).join('\n')}\n`,
     line(isBelow ? 'own' : 'T_sync', formatT(self.tSync), describeSelf(overview)) +
@@ -56,10 +57,10 @@ function formatNodes(overview: SyncOverview, width: number | undefined): string 
 function adviseOn({ source, unsigned, hasSensors, feedsChain }: SyncOverview): string[] {
   if (source === 'sensors') return []
   return [
-    ...(unsigned?.reason === 'alone' ? ['To add a machine, run `kairos invite`.'] : []),
-    ...(unsigned?.reason === 'off' ? ['`kairos doctor` says what the switch waits for.'] : []),
+    ...(unsigned?.reason === 'alone' ? [`To add a machine, run ${kairos('invite')}.`] : []),
+    ...(unsigned?.reason === 'off' ? [`${kairos('doctor')} says what the switch waits for.`] : []),
     ...(feedsChain
       ? []
-      : [`To compare a sensor instead, see ${hasSensors ? '--chain in ' : ''}\`kairos help signal add\`.`]),
+      : [`To compare a sensor instead, see ${hasSensors ? '--chain in ' : ''}${kairos('help signal add')}.`]),
   ]
 }

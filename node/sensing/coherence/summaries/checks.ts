@@ -5,6 +5,7 @@ import { countSites } from '../../../../consensus/chain/summaries/summary-count.
 import { maxReports, sitesIn, summariesIn } from '../../../../consensus/chain/summaries/summary.ts'
 import { equalBytes } from '../../../../consensus/light/bytes.ts'
 import { reportIn } from '../../../../protocols/phase/index.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { messageOf } from '../../../../protocols/shared/errors.ts'
 import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
 import { holds, SIGNAL_WRITERS } from '../../../base/host/member-limit.ts'
@@ -22,8 +23,7 @@ export function checkCellReports(node: Parts): Finding[] {
   const epochs = node.uncountedEpochs()
   if (epochs < EXAMINED_EPOCHS || !node.chain.state.operators.some((operator) => operator.cell === cell)) return []
   const message = `sites of the cell ${cell} report, but the last ${epochs} epochs counted none of them`
-  const remedy =
-    'a majority of the cell’s full nodes must run and have the newest epoch: compare them with `kairos query epochs --all`, and start or remove those that lag'
+  const remedy = `a majority of the cell’s full nodes must run and have the newest epoch: compare them with ${kairos('query epochs --all')}, and start or remove those that lag`
   return [bad('cell reports', message, remedy)]
 }
 
@@ -56,7 +56,11 @@ export async function checkOwnReport(node: Parts): Promise<Finding[]> {
   const findings: Finding[] = []
   for (const one of heights) {
     const finding = await examine(node, one).catch((error: unknown) =>
-      warning(CHECK, `epoch ${one} could not be examined: ${messageOf(error)}`, 'check `kairos peers`, and try again'),
+      warning(
+        CHECK,
+        `epoch ${one} could not be examined: ${messageOf(error)}`,
+        `check ${kairos('peers')}, and try again`,
+      ),
     )
     if (finding.remedy === undefined) return [finding]
     findings.push(finding)
@@ -88,7 +92,7 @@ async function examine({ chain, membership, privateKey, proofs }: Parts, height:
   if (own === undefined)
     return uncounted(
       `the cell ${cell} sent no summary`,
-      'a majority of the cell’s full nodes must run and hear a site: see `kairos member ls` and `kairos peers`',
+      `a majority of the cell’s full nodes must run and hear a site: see ${kairos('member ls')} and ${kairos('peers')}`,
     )
   const proof = own.names.length === 0 ? await proofs.find([own], key) : undefined
   const site = proof ? reportIn(proof.report) : sitesIn(own).find(({ name }) => name && equalBytes(name.author, key))
@@ -100,13 +104,13 @@ async function examine({ chain, membership, privateKey, proofs }: Parts, height:
   if (site === undefined)
     return uncounted(
       `it is not in the summary of the cell ${cell}`,
-      'the report must reach the cell’s full nodes within a second of the others: see `kairos peers` and `kairos time`',
+      `the report must reach the cell’s full nodes within a second of the others: see ${kairos('peers')} and ${kairos('time')}`,
     )
   const used = block.header.reference?.used ?? 'oscillator'
   if ((site.reference ?? 'oscillator') !== used)
     return uncounted(
       `its reference is not that of the chain, which is the ${used}`,
-      'only a rhythm of `kairos signal add --chain` can be compared with the mesh',
+      `only a rhythm of ${kairos('signal add --chain')} can be compared with the mesh`,
     )
   const { rhythm } = countSites(chain.state, summaries, used)
   if (site.omega === rhythm) return good(CHECK, `epoch ${height} counted the report of this node`)

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 
 /** The signatures of files that users mistake for text, each with the format's name and a remedy. */
@@ -31,7 +32,7 @@ export function refuseNoText(bytes: Buffer): void {
   refuseOtherAudio(bytes)
   if (bytes.toString('latin1', 0, 4) === 'RIFF' && bytes.toString('latin1', 8, 12) === 'WAVE')
     throw new CodedError('E_INPUT_SYNTAX', 'the recording is not text, but a WAV file', {
-      hint: 'only `kairos coherence analyze` and `kairos signal feed` read WAV',
+      hint: `only ${kairos('coherence analyze')} and ${kairos('signal feed')} read WAV`,
     })
   // oxlint-disable-next-line no-control-regex
   if (/^(?:[^\0]\0){4}|^(?:\0[^\0]){4}/.test(bytes.toString('latin1', 0, 8)))

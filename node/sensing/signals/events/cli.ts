@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import type { Io } from '../../../base/cli/io.ts'
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
@@ -29,7 +30,7 @@ function formatEvents({ name, events, siteEvents, feedsChain, isSigning }: Liste
   if (siteEvents.length > 0) return `The mesh has agreed on no event of ${name}.`
   if (!feedsChain) return `Epochs sign no events of ${name}, because it was not added with --chain.`
   if (isSigning) return `This node knows no signed event of ${name}.`
-  return 'Epochs sign no events yet. That needs two sites that are compared with each other; `kairos doctor` says what is missing.'
+  return `Epochs sign no events yet. That needs two sites that are compared with each other; ${kairos('doctor')} says what is missing.`
 }
 
 function formatSiteEvents({ siteEvents }: Listed, width?: number): string[] {
@@ -39,7 +40,7 @@ function formatSiteEvents({ siteEvents }: Listed, width?: number): string[] {
   return [
     '\nEvents of single sites. Each is only that site’s word:',
     narrowTable(['SITE', ...HEADER], rows, width, { ids: ['SITE'], drop: DROPPED }).trimEnd(),
-    `To prove one: kairos epoch export ${height}${name === undefined ? '' : ` --report ${printable(name)}`} -o event.proof`,
+    `To prove one: ${kairos(`epoch export ${height}${name === undefined ? '' : ` --report ${printable(name)}`} -o event.proof`, '')}`,
   ]
 }
 

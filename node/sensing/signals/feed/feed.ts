@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../base/cli/client.ts'
 import { readSource } from '../../../base/cli/input.ts'
@@ -30,7 +31,7 @@ export interface FeedFlags {
 
 /** Sends one channel of a WAV stream to a signal, until the stream ends. */
 export async function feedSignal(io: Io, name: string, file: string, { channel, raw }: FeedFlags): Promise<void> {
-  const hint = `send WAV, as in \`arecord -t wav -f S16_LE -r 8000 | kairos signal feed ${name}\`, or see --raw`
+  const hint = `send WAV, as in \`arecord -t wav -f S16_LE -r 8000 | ${kairos(`signal feed ${name}`, '')}\`, or see --raw`
   if (file === '-' && io.stdin.isTTY === true) throw new CodedError('E_USAGE', 'nothing is piped in', { hint })
   const input = new ByteReader(readSource(io, file))
   try {
@@ -58,7 +59,7 @@ async function feedWav(io: Io, name: string, wav: Wav, channel: number): Promise
   if (wav.damage !== undefined) throw new CodedError('E_INPUT_SYNTAX', `${wav.damage}; ${fed}`)
   if (wav.isAtSizeLimit)
     throw new CodedError('E_INPUT_SYNTAX', `the recorder has stopped at the size limit of WAV; ${fed}`, {
-      hint: `raw samples have no limit: \`arecord -t raw -f S16_LE -r 8000 | kairos signal feed ${name} --raw 8000\``,
+      hint: `raw samples have no limit: \`arecord -t raw -f S16_LE -r 8000 | ${kairos(`signal feed ${name} --raw 8000`, '')}\``,
     })
   if (lost > 0)
     throw new CodedError('E_NODE_UNREACHABLE', `${fed}, but lost ${span(lost)} that the node could not take`)
@@ -73,7 +74,7 @@ async function askRhythmHz(io: Io, name: string, rateHz: number): Promise<number
     return (await createClient(io).ask(pushReadings, { name, values: [], stream })).rhythmHz ?? 0
   } catch (error) {
     if (codeOf(error) !== 'E_NO_SIGNAL') throw error
-    const hint = `add it first, as with \`kairos signal add ${name} --push --rhythm 50Hz\``
+    const hint = `add it first, as with ${kairos(`signal add ${name} --push --rhythm 50Hz`)}`
     throw new CodedError('E_NO_SIGNAL', messageOf(error), { hint })
   }
 }

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { quoted } from './line-protocol.ts'
 import type { Batch, NamedSignal } from '../own-signal.ts'
 
@@ -42,5 +43,5 @@ export function sourceText({ series, field = '', device = '', channel = '', idNu
 
 export function anotherSource(kind: string, refused: string, read: string, choice: string): string {
   const [one, other] = [refused, read].map((name) => quoted(name, MAX_NAME_CHARS))
-  return `the ${kind} ${one} is refused, because the signal reads ${other}; in \`kairos signal set\`, choose one with ${choice}, or keep all with --series`
+  return `the ${kind} ${one} is refused, because the signal reads ${other}; in ${kairos('signal set')}, choose one with ${choice}, or keep all with --series`
 }

@@ -1,4 +1,5 @@
 import { seriesKey } from '../../../../protocols/readings/series.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import type { Zone } from '../../../base/host/time-zone.ts'
 import { anotherSource, isOwnDevice, readBound, type Bound, type Source } from './binding.ts'
 import { withChannels } from './channels.ts'
@@ -170,7 +171,7 @@ function describeDoubt(field: string, where: string): string {
 
 function changedField(field: string, first: unknown, value: unknown): string {
   const [name, before, now] = [field, first, value].map((one) => quoted(String(one)))
-  return `a message with ${now} instead of ${before} in the field ${name} is refused, because it may come from another channel; in \`kairos signal set\`, choose one with --tag, or give --id-fields auto if it is the same sensor`
+  return `a message with ${now} instead of ${before} in the field ${name} is refused, because it may come from another channel; in ${kairos('signal set')}, choose one with --tag, or give --id-fields auto if it is the same sensor`
 }
 
 function anotherOrigin(refused: Source, read: Source): string {

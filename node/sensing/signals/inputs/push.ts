@@ -1,5 +1,6 @@
 import { promisify } from 'node:util'
 import { gunzip } from 'node:zlib'
+import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { readUpTo } from '../../../../protocols/shared/read-bytes.ts'
 import { errorBody, kindOf } from '../../../base/host/errors.ts'
@@ -166,7 +167,7 @@ async function authorizedSignal({ api }: NodeContext, registry: Registry, call: 
   }
   if (token === '' || token.startsWith(SECRET_PREFIX))
     throw new CodedError('E_UNAUTHORIZED', token === '' ? 'the request has no token' : 'no signal has this secret', {
-      hint: 'send "Authorization: Token SECRET" with the secret that `kairos signal add --push` printed',
+      hint: `send "Authorization: Token SECRET" with the secret that ${kairos('signal add --push')} printed`,
     })
   const caller = await api.authenticate(token)
   if (name === undefined) throw new CodedError('E_PARAMETER', 'name the signal in the parameter bucket or db')

@@ -93,7 +93,10 @@ describe('two laptops whose desktop is off', function () {
 
   it('hand nothing over once an owner has turned that off', async () => {
     assert.match((await stage.kairos('ash', ['folder', 'direct', 'docs', 'off'])).stderr, /only an owner/)
-    assert.match((await stage.kairos('desk', ['folder', 'unshare', 'docs', 'lost'])).stderr, /"kairos folder status"/)
+    assert.match(
+      (await stage.kairos('desk', ['folder', 'unshare', 'docs', 'lost'])).stderr,
+      /"kairos --path \S+ folder status"/,
+    )
     await folder('desk', 'direct', 'docs', 'off')
     await eventually('all know it', async () => {
       const statuses = await Promise.all(['ash', 'bay'].map((node) => document<any>(stage.path(node), 'folders/docs')))

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createWhole, writeNew } from '../../../../node/base/cli/output.ts'
 import { report, usageError } from '../../../../node/base/cli/failure.ts'
+import { elsewhere, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { Io } from '../../../../node/base/cli/io.ts'
 
@@ -44,13 +45,14 @@ describe('advice on a node that was named by --path', () => {
     expect(told(error, { path: '/my' }, { KAIROS_PATH: '/my' }).stderr).to.include('`kairos pin ls`')
   })
 
-  for (const hint of [
-    'ask a member for a ticket (`kairos invite`)',
-    'a founder prints it with `kairos init --founder`',
-    'export a file that begins at the checkpoint: kairos epoch export 5 --from 2',
-    'Run `kairos help pin`.',
-    'remove /var/lib/kairos and begin anew',
-  ])
+  it('leaves alone a command for another machine', () => {
+    const error = new CodedError('E_PIN_UNKNOWN', 'no', {
+      hint: suggest`ask a member for a ticket (${elsewhere('invite')})`,
+    })
+    expect(told(error, { path: '/my' }).stderr).to.include('ask a member for a ticket (`kairos invite`)')
+  })
+
+  for (const hint of ['Run `kairos help pin`.', 'remove /var/lib/kairos and begin anew'])
     it(`leaves alone: ${hint}`, () => expect(advice(hint)).to.include(hint))
 })
 

@@ -15,7 +15,7 @@ describe('the light verifier as a page loads it', () => {
   it('is made of the chain, the curve and the hash: no Node, no schemas, no wasm', () => {
     const foreign = bundle.sources.filter(
       (path) =>
-        !/^(consensus\/(light|chain)|protocols\/shared\/(errors|sha256)\.ts|node_modules\/@noble\/(curves|hashes))/.test(
+        !/^(consensus\/(light|chain)|protocols\/shared\/(advice|errors|sha256)\.ts|node_modules\/@noble\/(curves|hashes))/.test(
           path,
         ),
     )

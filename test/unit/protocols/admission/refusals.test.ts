@@ -1,6 +1,7 @@
 import { expect } from 'chai'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { refusalError, refusalFrom, REFUSALS } from '../../../../protocols/admission/index.ts'
+import { toAdvice } from '../../../../protocols/shared/advice.ts'
 
 describe('admission: refusals', () => {
   for (const [code, refusal] of Object.entries(REFUSALS)) {
@@ -13,7 +14,7 @@ describe('admission: refusals', () => {
         expect(found).to.be.instanceOf(CodedError)
         expect(found?.code).to.equal(code)
         expect(found?.message).to.contain(refusal.message)
-        expect(found?.hint).to.equal(side === 'remote' ? refusal.hint : refusal.refuserHint)
+        expect(found?.hint).to.equal(toAdvice(side === 'remote' ? refusal.hint : refusal.refuserHint).text)
       }
     })
   }

@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from 'commander'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { narrowTable } from '../../../../base/cli/narrow.ts'
 import { durationArgument, type Register } from '../../../../base/cli/program.ts'
 import { routeVerb } from '../../../../base/cli/route-verb.ts'
@@ -24,7 +25,7 @@ export const register: Register = (practice, io) => {
     examples: ['kairos practice gather resonance --at 21:30 --for 10m'],
     meant: async (given, client) => ({ ...given, glyph: await glyphMeant(client, given.glyph) }),
     text: (one) => (io.flags.quiet ? one.id : `announced ${described(one)}`),
-    after: () => io.note('The Practice room of each page counts down to it; `kairos ui` opens the page.'),
+    after: () => io.note(`The Practice room of each page counts down to it; ${kairos('ui')} opens the page.`),
   })
   routeVerb(practice, io, listGatherings, {
     description: 'list the gatherings of the mesh',

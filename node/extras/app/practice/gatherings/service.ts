@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
@@ -60,14 +61,17 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
         const added = await prepare(node, call)
         await change((all) => {
           if (all.length < route.MAX_GATHERINGS) return [...all, added]
-          throw invalid(`this node already announces ${all.length} gatherings`, 'use `kairos practice cancel ID`')
+          throw invalid(`this node already announces ${all.length} gatherings`, `use ${kairos('practice cancel ID')}`)
         })
         return { ...added, node: self.name }
       }),
       serve(route.cancelGathering, async ({ params: { id } }) => {
         const found = own.find((one) => one.id === id)
         if (found === undefined)
-          throw invalid(`this node announces no gathering ${id}`, '`kairos practice gatherings` names the node of each')
+          throw invalid(
+            `this node announces no gathering ${id}`,
+            `${kairos('practice gatherings')} names the node of each`,
+          )
         await change((all) => all.filter((one) => one !== found))
         return { ...found, node: self.name }
       }),

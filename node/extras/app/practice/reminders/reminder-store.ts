@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import type { Sublevel } from '../../../../base/storage/sublevel.ts'
@@ -69,7 +70,7 @@ export class ReminderStore {
     const stored = this.#all.get(id)
     if (stored === undefined)
       throw new CodedError('E_NO_REMINDER', `this node has no reminder with the id ${id}`, {
-        hint: '`kairos practice ls` lists them',
+        hint: `${kairos('practice ls')} lists them`,
       })
     const { glyph, cid, at, days, zone, channel, problem } = stored
     return { id, glyph, cid, at, days, zone, channel, next: new Date(this.#dueMs(stored)).toISOString(), problem }
@@ -80,7 +81,7 @@ export class ReminderStore {
     return this.#turn.run(async () => {
       if (!this.#all.has(id) && this.size >= MAX_REMINDERS)
         throw new CodedError('E_INVALID_INPUT', `a node can have at most ${MAX_REMINDERS} reminders`, {
-          hint: 'remove one with `kairos practice rm`',
+          hint: `remove one with ${kairos('practice rm')}`,
         })
       const afterMs = this.#all.get(id)?.afterMs ?? this.#init.now()
       await this.#save({ v: 1, id, ...wish, afterMs, isUnsent: false, problem: null })

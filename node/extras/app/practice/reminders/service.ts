@@ -1,4 +1,4 @@
-import { command, suggest } from '../../../../../protocols/shared/advice.ts'
+import { command, kairos, suggest } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../../base/host/feature.ts'
 import { good, warning, type Finding } from '../../../../base/host/findings.ts'
@@ -49,7 +49,7 @@ export function create(node: NodeContext): RunningFeature {
         const chosen = id === undefined ? reminderStore.list() : [reminderStore.get(id)]
         if (chosen.length > 0) return text(calendarOf(chosen, node.clock.now()), `${CALENDAR_TYPE}; charset=utf-8`)
         throw new CodedError('E_NO_REMINDER', 'this node has no reminders', {
-          hint: 'set one with `kairos practice remind`',
+          hint: `set one with ${kairos('practice remind')}`,
         })
       }),
       serve(addReminder, async (call) => reminderStore.add(await wishOf(node, call), call.signal).finally(look)),
@@ -64,7 +64,7 @@ async function wishOf(node: NodeContext, { params, caller, signal }: Call<Params
   const { document } = await node.api.call(getGlyph, { path: params.glyph }, { caller, signal })
   if (channel !== null && !(await node.load(channels)).has(channel))
     throw new CodedError('E_NO_CHANNEL', `there is no channel called ${channel} that takes messages`, {
-      hint: '`kairos channel ls` lists the channels, and `kairos channel add` adds one',
+      hint: `${kairos('channel ls')} lists the channels, and ${kairos('channel add')} adds one`,
     })
   const schedule = { at: at.padStart(5, '0'), days: DAYS.filter((day) => days.includes(day)), zone: zoneCalled(zone)! }
   return { glyph: document.glyph.name, cid: document.cid, ...schedule, channel }

@@ -1,11 +1,12 @@
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { createClient } from '../../../../base/cli/client.ts'
 import { advise } from '../../../../base/cli/io.ts'
 import { countArgument, examples, type Register } from '../../../../base/cli/program.ts'
 import { printable } from '../../../../base/cli/text.ts'
 import { NO_GLYPHS, suggestGlyphs, type Suggestion } from './routes.ts'
 
-const NO_FIT = 'no glyph fits; try other words, or list all with `kairos glyph ls`'
-const NO_SESSIONS = 'there are no sessions to go by; say what you wish, as in `kairos glyph suggest calm`'
+const NO_FIT = `no glyph fits; try other words, or list all with ${kairos('glyph ls')}`
+const NO_SESSIONS = `there are no sessions to go by; say what you wish, as in ${kairos('glyph suggest calm')}`
 
 /** Adds `kairos glyph suggest`. */
 export const register: Register = (glyph, io) => {

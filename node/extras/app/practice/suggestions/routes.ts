@@ -1,9 +1,10 @@
 import { z } from 'zod'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { ALL_RESOURCES } from '../../../../base/http/rights.ts'
 import { defineRoute } from '../../../../base/http/route.ts'
 import { queryText } from '../../../compute/search/index.ts'
 
-export const NO_GLYPHS = 'there are no glyphs yet; `kairos glyph add --included` adds twelve'
+export const NO_GLYPHS = `there are no glyphs yet; ${kairos('glyph add --included')} adds twelve`
 
 const suggestion = z
   .object({

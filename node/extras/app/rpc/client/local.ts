@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { stat } from 'node:fs/promises'
 import { connect as connectSocket } from 'node:net'
 import { join } from 'node:path'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { resolvePaths, type Paths } from '../../../../base/config/paths.ts'
 import { SOCKET_NAME, socketAddress } from '../../../../base/http/socket-path.ts'
@@ -30,7 +31,7 @@ async function dialLocal(paths: Paths, events: WireEvents): Promise<Wire> {
     return await dialSocket(path, events)
   } catch (cause) {
     throw new CodedError('E_NODE_UNREACHABLE', `the node does not answer at ${path} (${codeOf(cause)})`, {
-      hint: 'check the node with `kairos doctor`, or start it with `kairos up`',
+      hint: `check the node with ${kairos('doctor')}, or start it with ${kairos('up')}`,
       cause,
     })
   }

@@ -1,4 +1,5 @@
 import { Option, type Command } from 'commander'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { createClient } from '../../../../base/cli/client.ts'
 import type { Io } from '../../../../base/cli/io.ts'
 import { countArgument, examples, type Register } from '../../../../base/cli/program.ts'
@@ -13,7 +14,7 @@ import * as route from '../routes.ts'
 const MAX_ITEMS_BYTES = 1_000_000
 
 const suspensionText = ({ name, suspension }: route.CollectiveRow): string =>
-  suspension === undefined ? '' : `\n${name} is ${suspension}; \`kairos collective update ${name} FILE\` resumes it`
+  suspension === undefined ? '' : `\n${name} is ${suspension}; ${kairos(`collective update ${name} FILE`)} resumes it`
 const scalingText = ({ name, scaling }: route.CollectiveRow): string =>
   scaling === undefined
     ? ''

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { sleep } from '../../../../../protocols/shared/pause.ts'
 import { createClient } from '../../../../base/cli/client.ts'
 import type { Io } from '../../../../base/cli/io.ts'
@@ -26,7 +27,7 @@ export const register: Register = (program, io) => {
     description: 'list the agents with their nodes and states',
     examples: ['kairos agent ls', 'kairos agent ls --collective jury'],
     text({ agents }) {
-      if (agents.length === 0) return 'no agents; `kairos collective ls` lists the collectives'
+      if (agents.length === 0) return `no agents; ${kairos('collective ls')} lists the collectives`
       const counts = (one: route.AgentRow): string[] => [one.steps, one.waiting, one.failed].map(String)
       const rows = agents.map((one) => [one.name, one.node, one.state, ...counts(one), one.reason ?? ''])
       return table(['NAME', 'NODE', 'STATE', 'STEPS', 'WAITING', 'FAILED', 'REASON'], rows)

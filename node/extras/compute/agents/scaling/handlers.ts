@@ -1,4 +1,5 @@
 import { execute, requestOf } from '../../../../../consensus/cell-state/index.ts'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import type { ParamsOf } from '../../../../base/http/route.ts'
 import { serve, type Handler } from '../../../../base/http/serve.ts'
@@ -40,7 +41,7 @@ export function scalingHandlers(context: Context): Handler[] {
       const queue = queues.get(cell.tree, name)
       if (queue === undefined)
         throw new CodedError('E_INVALID_INPUT', `${name} has no queue, because it does not scale by itself`, {
-          hint: `run \`kairos collective autoscale ${name} --max 16\`, or send to a member such as ${name}.0`,
+          hint: `run ${kairos(`collective autoscale ${name} --max 16`)}, or send to a member such as ${name}.0`,
         })
       demandMembers(caller, 'agent.call', membersOf(name, queue.max))
       const vault = await context.store.vault()

@@ -1,5 +1,6 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { unlessAborted } from '../../../../../protocols/shared/unless-aborted.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
@@ -21,7 +22,7 @@ interface Started {
   ended: Promise<CodedError>
 }
 
-const refuse = (message: string, hint = 'use `kairos model predict --encrypted`'): CodedError =>
+const refuse = (message: string, hint = `use ${kairos('model predict --encrypted')}`): CodedError =>
   new CodedError('E_MODEL_INPUT', message, { hint })
 
 /** No score of a row up to this length can wrap around. @throws {CodedError} E_MODEL_INPUT if the model is unfit */

@@ -1,4 +1,5 @@
 import { join, resolve } from 'node:path'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import type { ModelsConfig } from '../config.ts'
 import { formatOf } from '../formats/paths.ts'
@@ -87,14 +88,14 @@ export function checkRunnable(model: Model, type: Job['type']): void {
     if (task === SPEECH_TASK && format === 'onnx' && files[`${weightsOf(model)}.json`] !== undefined) return
     refuse('is not a Piper voice with its .onnx.json', `pull one, such as with \`${PULL_VOICE}\``)
   }
-  if (task === SPEECH_TASK) refuse('is a voice, and can only speak', 'use `kairos glyph speak` or /v1/audio/speech')
+  if (task === SPEECH_TASK) refuse('is a voice, and can only speak', `use ${kairos('glyph speak')} or /v1/audio/speech`)
   const asGguf =
-    `pull a GGUF version, or convert it: \`kairos get @${name} -o ${name}\`, then llama.cpp's ` +
-    `\`python convert_hf_to_gguf.py ${name} --outfile ${name}.gguf\`, then \`kairos model add ${name}.gguf --name ${name}\``
+    `pull a GGUF version, or convert it: ${kairos(`get @${name} -o ${name}`)}, then llama.cpp's ` +
+    `\`python convert_hf_to_gguf.py ${name} --outfile ${name}.gguf\`, then ${kairos(`model add ${name}.gguf --name ${name}`)}`
   if (task !== null && task !== 'chat' && task !== 'embedding')
     refuse(
       `is a model for ${task}`,
-      'engines run chat models, embedding models and voices; --task of `kairos model pull` overrides it',
+      `engines run chat models, embedding models and voices; --task of ${kairos('model pull')} overrides it`,
     )
   if (format !== 'gguf' && format !== 'onnx')
     refuse(
@@ -102,7 +103,7 @@ export function checkRunnable(model: Model, type: Job['type']): void {
       type === 'chat' ? asGguf : 'pull an ONNX or GGUF version of it',
     )
   if (type === 'chat' && task === 'embedding')
-    refuse('is an embedding model and cannot chat', 'use `kairos model embed`')
+    refuse('is an embedding model and cannot chat', `use ${kairos('model embed')}`)
   if (type === 'chat' && format === 'onnx')
     refuse('is stored as ONNX, which is run only for embeddings', 'pull a GGUF version')
   if (type === 'embed' && task !== 'embedding')

@@ -6,6 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { createServer, type AddressInfo } from 'node:net'
 import { delimiter, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { startOrphanGuard } from '../../../../base/host/orphan-guard.ts'
@@ -43,7 +44,7 @@ function isExecutable(file: string): boolean {
 
 export const LLAMA_ADVICE =
   'install llama.cpp with `brew install llama.cpp` or `conda install -c conda-forge llama.cpp`; if its programs are not ' +
-  'on the node’s PATH, run `kairos config set models.llama_path DIR` and restart the node'
+  `on the node’s PATH, run ${kairos('config set models.llama_path DIR')} and restart the node`
 
 /**
  * Starts a program of llama.cpp that ends with the node, even after `kill -9`.

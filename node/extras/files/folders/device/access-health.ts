@@ -1,5 +1,5 @@
 /** Reports what an owner should change about who has a folder: removed nodes, and the keys that they issued. */
-import { command, suggest } from '../../../../../protocols/shared/advice.ts'
+import { command, elsewhere, suggest } from '../../../../../protocols/shared/advice.ts'
 import { warning, type Finding } from '../../../../base/host/findings.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
 import { roleOf } from '../format/index.ts'
@@ -50,8 +50,10 @@ export function accessStatus(
   const removed = removedOf(node, members)
   const adviceOn = (peerId: string): string =>
     members.some((one) => one.role === 'owner' && !removed.includes(one))
-      ? `run \`kairos folder unshare ${vault.address.id.slice(0, 12)} ${peerId}\` on a device that owns it`
-      : 'no owner is left to unshare it, so begin a new folder, as `kairos doctor` explains on a full node of the home cell'
+      ? suggest`run ${elsewhere('folder unshare', [vault.address.id.slice(0, 12), peerId])} on a device that owns it`
+          .text
+      : suggest`no owner is left to unshare it, so begin a new folder, as ${elsewhere('doctor')} explains on a full node of the home cell`
+          .text
   const warnings = [
     ...removed.map(
       ({ peerId }) => `a node that was removed from the mesh still has the folder's key; ${adviceOn(peerId)}`,

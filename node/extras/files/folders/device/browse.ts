@@ -2,6 +2,7 @@
 import { lstat, open, readdir, realpath, rmdir } from 'node:fs/promises'
 import { constants, type Stats } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { bytes } from '../../../../base/http/answer.ts'
 import { preview } from '../../../../base/http/preview.ts'
@@ -27,7 +28,7 @@ interface Browsed {
 
 function unknown({ record }: Browsed, path: string): CodedError {
   return new CodedError('E_FOLDER_UNKNOWN', `the folder ${record.name} has no "${path}" on this device`, {
-    hint: `if it was deleted, "kairos folder restore ${record.name}" can bring it back`,
+    hint: `if it was deleted, ${kairos(`folder restore ${record.name}`, '"')} can bring it back`,
   })
 }
 
@@ -190,7 +191,7 @@ export async function settle(
   const conflict = conflictOf(path)
   if (conflict === undefined)
     throw new CodedError('E_INVALID_INPUT', `"${path}" is not a conflict copy`, {
-      hint: `"kairos folder status ${folder.record.name}" lists the conflict copies`,
+      hint: `${kairos(`folder status ${folder.record.name}`, '"')} lists the conflict copies`,
     })
   kindAt(folder, path)
   const { whole } = await onDisk(folder, path, true)

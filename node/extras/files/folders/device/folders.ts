@@ -1,5 +1,6 @@
 /** The folders of this device, and the ways to add, find and remove one. */
 import { basename } from 'node:path'
+import { elsewhere, joinAdvice, kairos, quoted, suggest, type Advice } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import type { ParamsOf } from '../../../../base/http/route.ts'
@@ -103,7 +104,7 @@ export class Folders {
     const folder = this.local(name)
     if (folder !== undefined) return folder
     throw new CodedError('E_FOLDER_UNKNOWN', `this device syncs no folder "${name}"`, {
-      hint: '"kairos folder ls" lists its folders, and "kairos folder join" adds one that is shared with it',
+      hint: `${kairos('folder ls', '"')} lists its folders, and ${kairos('folder join', '"')} adds one that is shared with it`,
     })
   }
 
@@ -130,7 +131,9 @@ export class Folders {
     const service = await node.load(hosting)
     const ask = async (host: string): Promise<Place> => {
       const { spaceBytes, usedBytes } = await service.allowance(host, signal)
-      const remedy = `Its operator can raise it with "kairos host allow ${node.membership.self.cell} --space SIZE".`
+      const remedy =
+        suggest`Its operator can raise it with ${quoted(elsewhere('host allow', [node.membership.self.cell, '--space', 'SIZE'], { on: 'cells' }), '"')}.`
+          .text
       return { name: `the allowance at ${host}`, freeBytes: spaceBytes - usedBytes, remedy }
     }
     return Promise.all(hosts.map(ask))
@@ -145,7 +148,7 @@ export class Folders {
       this.#refuseTaken(name)
       if ((await this.#shared(cell, signal)).some((folder) => isCalled(folder, name)))
         throw new CodedError('E_FOLDER_EXISTS', `the cell already has a folder "${name}"`, {
-          hint: `sync with it by "kairos folder join ${name} DIRECTORY", or choose another --name`,
+          hint: `sync with it by ${kairos(`folder join ${name} DIRECTORY`, '"')}, or choose another --name`,
         })
       const hosts = [...new Set(given.with)]
       const allowances = await this.allowances(hosts, signal)
@@ -248,7 +251,7 @@ export class Folders {
     if (head === null) return []
     const isSelf = head.peerId === node.membership.self.peerId
     const name = isSelf ? "this node's store" : `the store of ${namesOf(node)(head.peerId)}`
-    const remedy = `Raise content.quota_bytes${isSelf ? '' : ' there'} with "kairos config set", or free room on its disk.`
+    const remedy = `Raise content.quota_bytes${isSelf ? '' : ' there'} with ${kairos('config set', '"')}, or free room on its disk.`
     return [{ name, freeBytes: head.freeBytes, remedy }]
   }
 
@@ -281,7 +284,7 @@ export class Folders {
     const taken = this.local(name)?.record
     if (taken !== undefined)
       throw new CodedError('E_FOLDER_EXISTS', `this device already syncs "${taken.name}" in ${taken.directory}`, {
-        hint: `to add a different folder, give it another --name; to move this one, run "kairos folder rm ${taken.name}" first`,
+        hint: `to add a different folder, give it another --name; to move this one, run ${kairos(`folder rm ${taken.name}`, '"')} first`,
       })
   }
 
@@ -293,7 +296,7 @@ export class Folders {
       details: { kind: 'overlap' },
       hint:
         other.directory === directory
-          ? `the directory is already a synced folder; if its key file is lost or empty now, run "kairos folder key add ${other.name} --key-file FILE"`
+          ? `the directory is already a synced folder; if its key file is lost or empty now, run ${kairos(`folder key add ${other.name} --key-file FILE`, '"')}`
           : 'folders cannot contain each other; choose another directory',
     })
   }
@@ -355,23 +358,23 @@ export class Folders {
       throw new CodedError('E_FOLDER_UNKNOWN', `several folders are called "${name}"`, {
         hint: `name one by its id: ${choices.join(', ')}`,
       })
-    const advice = `check the name with "kairos folder ls"; for a new one, run "kairos folder share ${name} ${self.peerId}" on a device that owns it, or name its home cell with --cell`
+    const advice = suggest`check the name with ${kairos('folder ls', '"')}; for a new one, run ${quoted(elsewhere('folder share', [name, self.peerId]), '"')} on a device that owns it, or name its home cell with --cell`
     throw new CodedError('E_FOLDER_UNKNOWN', `no cell that answered has a folder "${name}" for this node`, {
-      hint: [advice, ...this.#adviceOnNameless(all)].join('. '),
+      hint: joinAdvice([advice, ...this.#adviceOnNameless(all)], '. '),
     })
   }
 
   /** The folder that was asked for may be one whose name this node cannot read. */
-  #adviceOnNameless(shared: readonly FoundFolder[]): string[] {
+  #adviceOnNameless(shared: readonly FoundFolder[]): (string | Advice)[] {
     const lost = shared.filter(({ isUnreadable }) => isUnreadable).slice(0, 4)
     return [
       ...lost.map(
         ({ name, vault }) =>
-          `The cell ${vault.address.cell} lacks the content of the folder ${name}; if no host has it, run "kairos folder rm ${name} --everywhere", and add the directory again with "kairos folder add"`,
+          `The cell ${vault.address.cell} lacks the content of the folder ${name}; if no host has it, run ${kairos(`folder rm ${name} --everywhere`, '"')}, and add the directory again with ${kairos('folder add', '"')}`,
       ),
       ...orphansOf(this.device.node)
         .slice(0, 4)
-        .map(({ id }) => `The folder ${id.slice(0, 12)} has no owner any more; ${adviceOnOrphan(id)}`),
+        .map(({ id }) => suggest`The folder ${id.slice(0, 12)} has no owner any more; ${adviceOnOrphan(id)}`),
     ]
   }
 }

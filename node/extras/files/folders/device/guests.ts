@@ -1,4 +1,5 @@
 /** Keeps the past of a folder from the guests that an owner invites. format/spec.md has the stored form. */
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../../protocols/shared/pause.ts'
@@ -67,7 +68,7 @@ export async function requireUpgradedOwners(
   if (keyring.shared !== undefined) return
   if (isOnTrial())
     throw new CodedError('E_MEMBER_OUTDATED', 'a folder cannot get its first guest while this release is on trial', {
-      hint: 'try again when `kairos update status` shows that the release is confirmed',
+      hint: `try again when ${kairos('update status')} shows that the release is confirmed`,
     })
   const { membership } = node
   const owners = version.access.members
@@ -86,7 +87,7 @@ export async function requireUpgradedOwners(
     'E_MEMBER_OUTDATED',
     `the owner ${name} cannot be reached, and may run a release that cannot keep a folder's past from a guest, so nothing was shared`,
     {
-      hint: `start ${name} with this release, and repeat the command; if it is gone for good, run \`kairos folder unshare ${vault.address.id.slice(0, 12)} ${unknown}\``,
+      hint: `start ${name} with this release, and repeat the command; if it is gone for good, run ${kairos(`folder unshare ${vault.address.id.slice(0, 12)} ${unknown}`)}`,
     },
   )
 }
@@ -126,6 +127,6 @@ function explainLoss(cause: unknown): never {
   throw new CodedError(
     'E_CONTENT_NOT_FOUND',
     'a guest needs the keys of all present files, and a stored file cannot be read, so nothing was shared',
-    { hint: '`kairos folder status FOLDER --verify` repairs the file or names it; then repeat the command', cause },
+    { hint: `${kairos('folder status FOLDER --verify')} repairs the file or names it; then repeat the command`, cause },
   )
 }

@@ -1,3 +1,4 @@
+import { elsewhere, suggest, type Advice } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../../protocols/shared/errors.ts'
 import { roleOf, type Access } from '../format/index.ts'
 import { UNANSWERED } from '../sync/causes.ts'
@@ -59,13 +60,13 @@ async function idsOf(folders: Folders, signal: AbortSignal): Promise<string[]> {
 }
 
 /** @param isAway - the folder's home cell does not answer */
-export function adviseOnObstacle(id: string, name: string, isAway: boolean): string {
+export function adviseOnObstacle(id: string, name: string, isAway: boolean): Advice {
   return isAway
-    ? `the folder ${id} is waiting for its home cell; if that is another cell and gone for good, run \`kairos folder move ${id}\` or \`kairos folder rm ${id}\` on ${name}`
-    : `run \`kairos folder status ${id}\` on ${name}, and mend the folder or remove it there`
+    ? suggest`the folder ${id} is waiting for its home cell; if that is another cell and gone for good, run ${elsewhere('folder move', [id])} or ${elsewhere('folder rm', [id])} on ${name}`
+    : suggest`run ${elsewhere('folder status', [id])} on ${name}, and mend the folder or remove it there`
 }
 
 function obstacleOf(id: string, name: string, cause: unknown): CodedError {
   const advice = adviseOnObstacle(id.slice(0, 12), name, UNANSWERED.test(codeOf(cause)))
-  return new CodedError(codeOf(cause), `${advice} (${messageOf(cause)})`, { cause })
+  return new CodedError(codeOf(cause), `${advice.text} (${messageOf(cause)})`, { cause })
 }

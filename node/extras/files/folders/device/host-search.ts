@@ -1,6 +1,7 @@
 /** Finds and verifies the versions that hosts keep for a recovery key, and reads their blocks. */
 import type { PeerId } from '@libp2p/interface'
 import { query } from '../../../../../protocols/query/index.ts'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError, messageOf } from '../../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../../protocols/shared/pause.ts'
@@ -210,7 +211,7 @@ export async function searchHosts(
     if (found.valid.some(({ state }) => state !== 'lacking')) return { ...found, key }
   }
   const doubts = found!.unsearched.map((cell) => `The cell ${cell} could not be searched fully; try again in a minute.`)
-  const advice = 'check that this is the right key, and that "kairos peers" lists a node of the host.'
+  const advice = `check that this is the right key, and that ${kairos('peers', '"')} lists a node of the host.`
   throw new CodedError('E_FOLDER_KEY', 'no host that answered keeps a folder for this key', {
     hint: [advice, ...found!.warnings, ...doubts].join(' '),
   })

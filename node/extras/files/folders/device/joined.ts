@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { backoffMs, jittered } from '../../../../../protocols/shared/backoff.ts'
 import { defineCodec } from '../../../../../protocols/shared/codec.ts'
@@ -195,7 +196,7 @@ export class Joined {
   async verify(signal: AbortSignal): Promise<void> {
     if (this.status().state !== 'paused') return this.sync.verify(signal)
     throw new CodedError('E_INVALID_INPUT', `the folder ${this.record.name} is paused, so its files are not read`, {
-      hint: `run "kairos folder resume ${this.record.name}" first`,
+      hint: `run ${kairos(`folder resume ${this.record.name}`, '"')} first`,
     })
   }
 
@@ -260,7 +261,7 @@ export class Joined {
   async #accept({ access: { hashes } }: Version): Promise<void> {
     const { id, lists, cell } = this.record
     // A join sends the newer files to everybody on the older list.
-    const rejoin = 'run "kairos folder rm", repeat any unshare, and only then run "kairos folder join"'
+    const rejoin = `run ${kairos('folder rm', '"')}, repeat any unshare, and only then run ${kairos('folder join', '"')}`
     if (!continuesLists(lists, hashes))
       throw new CodedError('E_FOLDER_INVALID', `the cell ${cell} offers an older or forked access list`, {
         hint: this.vault.mayBeBehindHosts

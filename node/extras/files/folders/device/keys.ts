@@ -1,4 +1,5 @@
 /** Issues, lists and revokes further recovery keys. */
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../../protocols/shared/pause.ts'
@@ -19,7 +20,8 @@ async function hostWarnings({ home }: Device, vault: Vault, peerId: string, ende
   for (; ; await rest(250, signal)) {
     signal.throwIfAborted()
     const { hosts } = await home.copies(vault.address, signal)
-    if (hosts.length === 0) return ['The folder has no host to recover it from. "kairos folder hosts" adds one.']
+    if (hosts.length === 0)
+      return [`The folder has no host to recover it from. ${kairos('folder hosts', '"')} adds one.`]
     const behind = []
     for (const copy of hosts)
       if (copy.version === null || !roleOf((await readVersion(vault.get(signal), copy.version)).access, peerId))
@@ -40,7 +42,7 @@ async function issue(device: Device, vault: Vault, signal: AbortSignal) {
     signal,
   )
   const warnings = await hostWarnings(device, vault, peerId, signal).catch(() => [
-    'The key works at a host once "kairos folder status" shows that copy as held.',
+    `The key works at a host once ${kairos('folder status', '"')} shows that copy as held.`,
   ])
   return { key: keyIdOf(entry), recoveryKey: formatIdentity(key), warnings: [...notes, ...warnings] }
 }
@@ -68,7 +70,7 @@ export function keyHandlers(folders: Folders): Handler[] {
       const { name, id, vault } = await folders.find(params.name, signal)
       if (key === FIRST.key)
         throw new CodedError('E_FOLDER_DENIED', 'the first recovery key cannot be revoked', {
-          hint: 'if somebody else has it, run "kairos folder rm --everywhere", and add the directory as a new folder',
+          hint: `if somebody else has it, run ${kairos('folder rm --everywhere', '"')}, and add the directory as a new folder`,
         })
       const warnings = await changeAccess(
         device,
@@ -78,7 +80,7 @@ export function keyHandlers(folders: Folders): Handler[] {
           if (revoked !== undefined) return { members: members.filter(({ peerId }) => peerId !== revoked.peerId) }
           if (isRepeat) return undefined
           throw new CodedError('E_FOLDER_UNKNOWN', 'the folder has no recovery key with this id', {
-            hint: `"kairos folder key ls ${name}" lists the ids`,
+            hint: `${kairos(`folder key ls ${name}`, '"')} lists the ids`,
           })
         },
         signal,

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { demand } from '../../../../base/http/rights.ts'
@@ -128,7 +129,7 @@ async function fileMeant(folders: Folders, { name, id, vault }: FoundFolder, giv
     entry = await storedAt(await openHead(vault, signal), names)
     if (await isUnsynced(entry))
       throw new CodedError('E_FOLDER_UNSYNCED', `the version of "${path}" on this device has not been synced yet`, {
-        hint: `"kairos folder status ${name} --wait" waits for the sync, and names skipped files; .kairosignore may also exclude it`,
+        hint: `${kairos(`folder status ${name} --wait`, '"')} waits for the sync, and names skipped files; .kairosignore may also exclude it`,
       })
   }
   if (entry?.kind === 'file' && entry.isLink)
@@ -178,7 +179,7 @@ export function linkHandlers(folders: Folders): Handler[] {
       const row = (await rowsOf(device, vault, signal)).find(({ link, cid }) => [link, cid].includes(params.link))
       if (row === undefined)
         throw new CodedError('E_FOLDER_UNKNOWN', `the folder ${name} has no such link, or it has ended already`, {
-          hint: `"kairos folder links ${name}" lists the active links`,
+          hint: `${kairos(`folder links ${name}`, '"')} lists the active links`,
         })
       requireOwner(node, vault.opened!.version.access, 'revoke a link')
       await home.unlink(vault.address, row.cid, signal)

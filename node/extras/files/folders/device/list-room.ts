@@ -1,4 +1,5 @@
 /** Decides whether a folder has room for one more access list. Room for taking all access away is always kept free. */
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { MAX_LISTS, roleOf, type Member, type Version } from '../format/index.ts'
 
@@ -18,7 +19,7 @@ export function requireRoom({ access, counters }: Version, members: readonly Mem
       'E_FOLDER_LIMIT',
       "the folder's access list has reached its limit of changes, so access can only be removed now",
       {
-        hint: 'run "kairos folder rm", then "kairos folder add" with another --name, and share the new folder',
+        hint: `run ${kairos('folder rm', '"')}, then ${kairos('folder add', '"')} with another --name, and share the new folder`,
       },
     )
 }

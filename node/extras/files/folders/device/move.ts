@@ -1,5 +1,6 @@
 /** An owner makes its own cell the home of a folder whose home cell has left (docs/internals/folder-home.md, "A new home"). */
 import { CID } from 'multiformats/cid'
+import { elsewhere, kairos, suggest } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../../protocols/shared/peer-id.ts'
 import { someOf } from '../../../../base/cli/text.ts'
@@ -172,11 +173,11 @@ function requireMovable({ node }: Device, { id, cell }: Joined['record']): void 
   const own = node.membership.self.cell
   if (!hasLeftMesh(node, cell))
     throw new CodedError('E_FOLDER_HOME', `the home cell ${cell} has not left the mesh, so the folder stays there`, {
-      hint: `if ${cell} is gone for good, run \`kairos validator move remove-operator ${cell}\` first, or \`kairos recover\` if the chain has halted`,
+      hint: `if ${cell} is gone for good, run ${kairos(`validator move remove-operator ${cell}`)} first, or ${kairos('recover')} if the chain has halted`,
     })
   if (hasLeftMesh(node, own))
     throw new CodedError('E_FOLDER_HOME', `the cell ${own} of this device has left the mesh`, {
-      hint: `run \`kairos folder move ${id.slice(0, 12)}\` on an owner in another cell`,
+      hint: suggest`run ${elsewhere('folder move', [id.slice(0, 12)])} on an owner in another cell`,
     })
 }
 
@@ -195,7 +196,7 @@ async function signMove(device: Device, vault: Vault, signal: AbortSignal): Prom
   if (gone.length > 0) warnings.push(`These nodes have left the mesh, and were taken off the folder: ${named(gone)}.`)
   if (unknown.length > 0)
     warnings.push(
-      `This node does not know the cell of ${named(unknown)}. Take a node that has left off the folder with \`kairos folder unshare ${id.slice(0, 12)} PEER\`.`,
+      `This node does not know the cell of ${named(unknown)}. Take a node that has left off the folder with ${kairos(`folder unshare ${id.slice(0, 12)} PEER`)}.`,
     )
   return warnings
 }
@@ -233,7 +234,7 @@ async function keepHosts({ home }: Device, { address }: Vault, hosts: readonly s
       () => kept.push(host),
       (error: unknown) =>
         warnings.push(
-          `${host} gets no new versions: ${messageOf(error)}. When it has allowed the space, run \`kairos folder hosts ${address.id.slice(0, 12)} --with ${hosts.join()}\`.`,
+          `${host} gets no new versions: ${messageOf(error)}. When it has allowed the space, run ${kairos(`folder hosts ${address.id.slice(0, 12)} --with ${hosts.join()}`)}.`,
         ),
     )
   return warnings

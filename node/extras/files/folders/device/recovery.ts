@@ -1,4 +1,5 @@
 /** Gets files back: from the home cell's history, or from a host with nothing but the recovery key. */
+import { elsewhere, kairos, quoted, suggest } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { counted } from '../../../../base/cli/text.ts'
 import { parseDuration } from '../../../../base/config/units.ts'
@@ -45,7 +46,7 @@ export function timeOf(at: string | undefined, nowMs: number): number | undefine
   const latestMs = ageSeconds === undefined ? dateMs : nowMs - ageSeconds * 1000
   if (!Number.isNaN(latestMs)) return Math.max(0, Math.floor(latestMs))
   throw new CodedError('E_INVALID_INPUT', `"${at}" is not an age, a date or a version`, {
-    hint: 'give --at 3d, --at 2025-06-01T12:00, or a version from "kairos folder history"',
+    hint: `give --at 3d, --at 2025-06-01T12:00, or a version from ${kairos('folder history', '"')}`,
   })
 }
 
@@ -158,7 +159,7 @@ async function versionAt(
     const [before] = await history(until)
     if (before === undefined)
       throw new CodedError('E_FOLDER_UNKNOWN', `no version from ${iso(until)} or earlier is kept`, {
-        hint: `"kairos folder history ${name}" lists the versions`,
+        hint: `${kairos(`folder history ${name}`, '"')} lists the versions`,
       })
     chosen = before.version
   }
@@ -167,7 +168,7 @@ async function versionAt(
       'E_FOLDER_DENIED',
       `this node is a guest of ${name}, and sees only the versions since its invitation`,
       {
-        hint: `"kairos folder history ${name}" lists them; an owner of the folder can restore earlier ones`,
+        hint: `${kairos(`folder history ${name}`, '"')} lists them; an owner of the folder can restore earlier ones`,
         cause,
       },
     )
@@ -282,7 +283,10 @@ function gapAfterRestore(chosen: Verified, { valid, lacking }: Search): string[]
   if (refused === undefined) return []
   const restored = `The cell ${refused.cell} was restored to an earlier state, and its later changes are missing here.`
   if (whole !== undefined) return [`${restored} Get them into another directory with --at ${whole.version}.`]
-  return [`${restored} The host ${refused.host} has refused them; "kairos folder status" on a device says what helps.`]
+  return [
+    suggest`${restored} The host ${refused.host} has refused them; ${quoted(elsewhere('folder status'), '"')} on a device says what helps.`
+      .text,
+  ]
 }
 
 function hostWarnings({ valid, unsearched, warnings }: Search, chosen: Verified): string[] {

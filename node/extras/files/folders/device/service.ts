@@ -1,3 +1,4 @@
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import type { Loss } from '../../../../base/host/departure.ts'
@@ -202,7 +203,7 @@ async function storeChanges(folder: Joined | undefined, signal: AbortSignal): Pr
   throw new CodedError(
     'E_FOLDER_UNSYNCED',
     `the folder ${name} ${state === 'paused' ? 'is paused' : `cannot sync (${reason})`}, so a guest might get files that you have deleted or changed here`,
-    { hint: `"kairos folder status ${name}" says what to do; share the folder when it syncs again` },
+    { hint: `${kairos(`folder status ${name}`, '"')} says what to do; share the folder when it syncs again` },
   )
 }
 

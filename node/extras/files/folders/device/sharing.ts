@@ -1,5 +1,6 @@
 /** Sharing and unsharing are commits with one more access list. */
 import { hash } from 'node:crypto'
+import { elsewhere, joinAdvice, kairos, quoted, suggest } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { memberId } from '../../../../../protocols/shared/peer-id.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
@@ -56,17 +57,20 @@ export function peerIdFor(node: NodeContext, given: string, mayBeRemoved = false
   if (choices.size === 1) return known[0]!.peerId
   const problem = choices.size === 0 ? 'no known node is' : 'several nodes are'
   throw new CodedError('E_INVALID_INPUT', `${problem} called "${given}"`, {
-    hint: [
-      'give the peer id that "kairos id" prints on that node, or that "kairos folder status" shows for a removed one',
-      ...choices.values(),
-    ].join('; '),
+    hint: joinAdvice(
+      [
+        suggest`give the peer id that ${quoted(elsewhere('id'), '"')} prints on that node, or that ${kairos('folder status', '"')} shows for a removed one`,
+        ...choices.values(),
+      ],
+      '; ',
+    ),
   })
 }
 
 export function requireOwner({ membership }: NodeContext, access: Access, deed = 'change who has a folder'): void {
   if (roleOf(access, membership.self.peerId) !== 'owner')
     throw new CodedError('E_FOLDER_DENIED', `only an owner can ${deed}`, {
-      hint: '"kairos folder status" lists the owners; run the command on one of them',
+      hint: `${kairos('folder status', '"')} lists the owners; run the command on one of them`,
     })
 }
 
@@ -163,7 +167,7 @@ export async function setRole(
       // The removal of a node from its cell may have taken it off already.
       if (role !== undefined || isRepeat || device.node.membership.isRevoked(peerId, undefined)) return undefined
       throw new CodedError('E_INVALID_INPUT', `the folder is not shared with ${peerId}`, {
-        hint: '"kairos folder status" lists its nodes',
+        hint: `${kairos('folder status', '"')} lists its nodes`,
       })
     }
     if (peerId === device.node.membership.self.peerId)

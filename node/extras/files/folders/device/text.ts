@@ -1,3 +1,4 @@
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { counted, humanDuration, humanSize, list, printable, table } from '../../../../base/cli/text.ts'
 import type { Extracted, FolderRow, FolderStatus, Recovered } from './routes.ts'
 
@@ -25,8 +26,8 @@ function stateOf({ state, waitingFor, levelWith = [] }: FolderRow): string {
 export function foldersText(folders: FolderRow[]): string {
   if (folders.length === 0)
     return [
-      'This device syncs no folders. Add one with: kairos folder add DIRECTORY',
-      'To sync one that is shared with this device: kairos folder join NAME DIRECTORY',
+      `This device syncs no folders. Add one with: ${kairos('folder add DIRECTORY', '')}`,
+      `To sync one that is shared with this device: ${kairos('folder join NAME DIRECTORY', '')}`,
     ].join('\n')
   const rows = folders.map((one) => [one.name, one.id.slice(0, 12), stateOf(one), amount(one), one.directory])
   return table(
@@ -44,7 +45,7 @@ export const membersText = (members: FolderStatus['members']): string =>
 function copyLines({ copies, cell }: FolderStatus): string[] {
   if (copies === null) return [`unknown, because the home cell ${cell} did not report them`]
   const hosts = copies.hosts.map(({ host, state, message }) => `${host}: ${state}${message && ` (${message})`}`)
-  const none = 'no other operator keeps a copy; "kairos folder hosts" adds one'
+  const none = `no other operator keeps a copy; ${kairos('folder hosts', '"')} adds one`
   const home =
     copies.holders === 0
       ? 'no node has confirmed a complete copy yet'
@@ -78,7 +79,7 @@ function pendingText({ bytesPerSecond, secondsLeft, ...left }: FolderRow['pendin
 
 function trashText({ name, trash }: FolderStatus): string {
   if (trash.unstored === 0) return amount(trash)
-  return `${amount(trash)}; no stored version has ${trash.unstored} of them, see "kairos folder trash ls ${name}"`
+  return `${amount(trash)}; no stored version has ${trash.unstored} of them, see ${kairos(`folder trash ls ${name}`, '"')}`
 }
 
 const DEVICE_STATES = { syncing: 'syncing', paused: 'paused', failed: 'cannot sync', 'in sync': '', incomplete: '' }

@@ -1,5 +1,6 @@
 /** What a person can do with the trash of a folder. */
 import { dirname, join } from 'node:path'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { demand } from '../../../../base/http/rights.ts'
@@ -57,7 +58,7 @@ async function select(
   }
   if (found.length > 0 || given === undefined) return found
   throw new CodedError('E_FOLDER_UNKNOWN', `the trash of ${record.name} has no "${given}"`, {
-    hint: `"kairos folder trash ls ${record.name}" lists its files, and "kairos folder restore" reads earlier versions`,
+    hint: `${kairos(`folder trash ls ${record.name}`, '"')} lists its files, and ${kairos('folder restore', '"')} reads earlier versions`,
   })
 }
 

@@ -1,5 +1,6 @@
 /** One folder as a listed node sees it: the verified head, the opened keyring, and commits to the home cell. */
 import type { CID } from 'multiformats/cid'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
@@ -157,7 +158,7 @@ export class Vault implements VersionStore {
     const { id, cell } = this.address
     throw new CodedError(
       'E_CONTENT_NOT_FOUND',
-      `the restored cell ${cell} lacks stored content of this folder. The content comes back when a host or a node that has it connects. If no node has it, the stored versions are gone, but your files are untouched. In that case, run "kairos folder rm ${id.slice(0, 12)} --everywhere" and "kairos folder add" on the device with the newest files, and share the new folder with the other devices`,
+      `the restored cell ${cell} lacks stored content of this folder. The content comes back when a host or a node that has it connects. If no node has it, the stored versions are gone, but your files are untouched. In that case, run ${kairos(`folder rm ${id.slice(0, 12)} --everywhere`, '"')} and ${kairos('folder add', '"')} on the device with the newest files, and share the new folder with the other devices`,
       { cause: error },
     )
   }
@@ -175,7 +176,7 @@ export class Vault implements VersionStore {
     const head = await this.#device.home.head(this.address, signal)
     if (head === null)
       throw new CodedError('E_FOLDER_UNKNOWN', `the cell ${this.address.cell} no longer has the folder`, {
-        hint: 'your files are untouched; run "kairos folder rm" and then "kairos folder add" to upload them again',
+        hint: `your files are untouched; run ${kairos('folder rm', '"')} and then ${kairos('folder add', '"')} to upload them again`,
       })
     this.#source = [head.peerId]
     this.#head = head

@@ -1,5 +1,5 @@
 /** A home cell that is merely off is no fault, and the device names the nodes that it waits for. One that has left needs a person. */
-import { command, suggest, type Advice } from '../../../../../protocols/shared/advice.ts'
+import { command, kairos, suggest, type Advice } from '../../../../../protocols/shared/advice.ts'
 import { peerIdOf } from '../../../../../protocols/shared/peer-of-key.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
 import { isOutOfMesh } from '../../../../mesh/cell/index.ts'
@@ -21,7 +21,7 @@ export const neighboursOf = (direct: DirectStatus | undefined): string[] =>
 
 export function adviceOnNewFolder(id: string): Advice {
   const remove = command('folder rm', [id.slice(0, 12)], { if: 'chosen' })
-  return suggest`run ${remove} and then \`kairos folder add DIRECTORY\`, which makes a new folder of the files on this device`
+  return suggest`run ${remove} and then ${kairos('folder add DIRECTORY')}, which makes a new folder of the files on this device`
 }
 
 export function adviceOnLeftHome(id: string): Advice {
@@ -41,7 +41,7 @@ export function homeTroubleOf(node: NodeContext, { record: { id, cell }, rivalHo
   if (rival !== undefined)
     return {
       message: `an owner has moved it to the cell ${rival}, but without a change of access that this device has seen`,
-      remedy: suggest`if you trust that move, have an owner there repeat any unshare; then run ${command('folder rm', [id.slice(0, 12)], { if: 'chosen' })} and \`kairos folder join ${id.slice(0, 12)} DIRECTORY --cell ${rival}\` here, which keeps your files`,
+      remedy: suggest`if you trust that move, have an owner there repeat any unshare; then run ${command('folder rm', [id.slice(0, 12)], { if: 'chosen' })} and ${kairos(`folder join ${id.slice(0, 12)} DIRECTORY --cell ${rival}`)} here, which keeps your files`,
     }
   const own = node.membership.self.cell
   if (cell !== own && isOutOfMesh(node))

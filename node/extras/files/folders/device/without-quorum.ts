@@ -1,5 +1,6 @@
 /** Lists and restores versions from this node's own store, while the home cell cannot answer. */
 import * as dagCbor from '@ipld/dag-cbor'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { hasGuest, openAsNode, readVersion, roleOf, type Get, type Keyring, type Version } from '../format/index.ts'
 import { versionsOf } from '../home/deltas.ts'
@@ -111,6 +112,6 @@ async function openStored(
 
 function notHere(): CodedError {
   return new CodedError('E_NO_QUORUM', 'this node does not have the content, and the home cell does not answer', {
-    hint: 'try again when `kairos status` shows that the home cell can be reached and has a quorum',
+    hint: `try again when ${kairos('status')} shows that the home cell can be reached and has a quorum`,
   })
 }

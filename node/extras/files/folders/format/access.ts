@@ -4,6 +4,7 @@ import { generateKeyPairFromSeed } from '@libp2p/crypto/keys'
 import type { Ed25519PrivateKey } from '@libp2p/interface'
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { z } from 'zod'
+import { elsewhere, quoted, suggest } from '../../../../../protocols/shared/advice.ts'
 import { defineCodec, type Codec } from '../../../../../protocols/shared/codec.ts'
 import { CodedError, messageOf } from '../../../../../protocols/shared/errors.ts'
 import { bytes } from '../../../../../protocols/shared/fields.ts'
@@ -256,7 +257,7 @@ export async function openAsNode(get: Get, access: Access, key: Ed25519PrivateKe
   const member = access.members.find((listed) => listed.peerId === peerId)
   if (member === undefined)
     throw new CodedError('E_FOLDER_DENIED', 'the folder is not shared with this node', {
-      hint: `run "kairos folder share FOLDER ${peerId}" on a device that owns it`,
+      hint: suggest`run ${quoted(elsewhere('folder share', ['FOLDER', peerId]), '"')} on a device that owns it`,
     })
   const own = identityOfNode(key)
   if (hasGuest(access, peerId)) return openAsGuest(get, access, peerId, own)

@@ -2,6 +2,7 @@
 import { CID } from 'multiformats/cid'
 import { code as RAW } from 'multiformats/codecs/raw'
 import { generationOf, pinOf, requestOf, type Tree } from '../../../../../consensus/cell-state/index.ts'
+import { elsewhere, kairos, suggest } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { BoundedMap } from '../../../../../protocols/shared/bounded.ts'
 import { readsAllContent } from '../../../../mesh/membership/index.ts'
@@ -53,7 +54,7 @@ export class Links {
     requireAwake(this.#node)
     if (clock.isUnconfirmed)
       throw new CodedError('E_CLOCK_UNTRUSTED', `the clock of ${membership.self.name} is unconfirmed`, {
-        hint: 'a link needs a confirmed clock to expire on time; run `kairos time` on that node',
+        hint: suggest`a link needs a confirmed clock to expire on time; run ${elsewhere('time')} on that node`,
       })
     const { origin } = await requireOrigin(this.#node, signal)
     const lease = content.local.hold()
@@ -71,7 +72,10 @@ export class Links {
     } catch (error) {
       if (codeOf(error) !== 'E_FEATURE_FULL') throw error
       const limits = `a folder can have ${MAX_FOLDER_LINKS} links at a time, and a cell ${MAX_CELL_LINKS}`
-      throw new CodedError('E_FOLDER_LIMIT', limits, { hint: 'revoke one with `kairos folder unlink`', cause: error })
+      throw new CodedError('E_FOLDER_LIMIT', limits, {
+        hint: `revoke one with ${kairos('folder unlink')}`,
+        cause: error,
+      })
     } finally {
       lease.release()
     }

@@ -1,5 +1,6 @@
 /** Shortens the history of a folder. No peer can ask for this: it runs only for the owner of a full node of the home cell. */
 import { MAX_PINS_AT_ONCE, pinOf, requestOf } from '../../../../../consensus/cell-state/index.ts'
+import { elsewhere, kairos, quoted, suggest } from '../../../../../protocols/shared/advice.ts'
 import { backoffMs } from '../../../../../protocols/shared/backoff.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../../protocols/shared/pause.ts'
@@ -97,14 +98,14 @@ export class Pruning {
         'E_BLOCK_CORRUPT',
         `nothing was removed, because the version to keep cannot be read: ${found.reason}`,
         {
-          hint: '"kairos folder status --verify" on a device that has the files stores them again; then prune without --keep',
+          hint: suggest`${quoted(elsewhere('folder status', ['--verify']), '"')} on a device that has the files stores them again; then prune without --keep`,
         },
       )
     throw new CodedError(
       'E_TIMEOUT',
       'nothing was removed, because the version to keep does not have enough complete copies yet',
       {
-        hint: `start the full nodes that are away, and repeat this when "kairos pin status ${cid}" shows the copies`,
+        hint: `start the full nodes that are away, and repeat this when ${kairos(`pin status ${cid}`, '"')} shows the copies`,
       },
     )
   }

@@ -1,6 +1,15 @@
 /** What a restore of the cell can leave behind: folders that are behind their hosts, and folders without an owner. */
 import { generationOf, isLeftBehind, rosterEntry, type Tree } from '../../../../../consensus/cell-state/index.ts'
-import { command, phrase, suggest } from '../../../../../protocols/shared/advice.ts'
+import {
+  command,
+  elsewhere,
+  joinAdvice,
+  kairos,
+  phrase,
+  quoted,
+  suggest,
+  type Advice,
+} from '../../../../../protocols/shared/advice.ts'
 import { reportsStaleHead } from '../../../../../protocols/shared/released-texts.ts'
 import type { Loss } from '../../../../base/host/departure.ts'
 import { advice, warning, type Finding } from '../../../../base/host/findings.ts'
@@ -14,11 +23,11 @@ export const isBehindHost = (tree: Tree, id: string): boolean => copiesOf(tree, 
 
 export function adviceWhenBehind(node: NodeContext, id: string): string {
   const isOrphan = orphansOf(node).some((orphan) => orphan.id === id)
-  return isOrphan ? `no owner is left to merge the host's version; ${adviceOnOrphan(id)}` : adviceWhileMerging(id)
+  return isOrphan ? `no owner is left to merge the host's version; ${adviceOnOrphan(id).text}` : adviceWhileMerging(id)
 }
 
 const adviceWhileMerging = (id: string): string =>
-  `this cell was restored from an older state, and a device that owns and syncs the folder now merges the host's version. If this lasts, access was also changed after the restore, or a device was replaced. In that case, get the host's files with "kairos folder recover", and copy the missing ones into the folder. If the host still refuses, run "kairos folder rm ${id.slice(0, 12)} --everywhere", add the directory again with "kairos folder add DIRECTORY --with HOST", and share it again`
+  `this cell was restored from an older state, and a device that owns and syncs the folder now merges the host's version. If this lasts, access was also changed after the restore, or a device was replaced. In that case, get the host's files with ${kairos('folder recover', '"')}, and copy the missing ones into the folder. If the host still refuses, run ${kairos(`folder rm ${id.slice(0, 12)} --everywhere`, '"')}, add the directory again with ${kairos('folder add DIRECTORY --with HOST', '"')}, and share it again`
 
 /** @param tree - undefined on a light node, which knows only of revocations */
 export function isGone({ membership }: NodeContext, tree: Tree | undefined, peerId: string): boolean {
@@ -82,13 +91,13 @@ export function lossOfOwner(name: string, owned: readonly { id: string }[]): Los
     {
       code: 'E_FOLDER_LAST_OWNER',
       message: `${name} is the last owner of these folders, so nobody could share them again: ${ids.join(', ')}`,
-      remedy: `on ${name}, make another device an owner with "kairos folder share ${ids[0]} NODE --as owner", or end the folder with "kairos folder rm ${ids[0]} --everywhere"`,
+      remedy: suggest`on ${name}, make another device an owner with ${quoted(elsewhere('folder share', [ids[0]!, 'NODE', '--as', 'owner']), '"')}, or end the folder with ${quoted(elsewhere('folder rm', [ids[0]!, '--everywhere']), '"')}`,
     },
   ]
 }
 
-export const adviceOnOrphan = (id: string): string =>
-  `if an owner's machine still exists and was not revoked, run "kairos recover" there. Otherwise, get the folder's files with "kairos folder recover DIRECTORY --key-file FILE" if you no longer have them. Then add the directory with "kairos folder add", and remove the old folder with "kairos folder rm ${id.slice(0, 12)} --everywhere"`
+export const adviceOnOrphan = (id: string): Advice =>
+  suggest`if an owner's machine still exists and was not revoked, run ${quoted(elsewhere('recover'), '"')} there. Otherwise, get the folder's files with ${kairos('folder recover DIRECTORY --key-file FILE', '"')} if you no longer have them. Then add the directory with ${kairos('folder add', '"')}, and remove the old folder with ${kairos(`folder rm ${id.slice(0, 12)} --everywhere`, '"')}`
 
 /** Tells a full node who can remove a folder of its cell that it does not own. */
 export function adviseOnOwners(node: NodeContext, isMeant: (id: string) => boolean): string | undefined {
@@ -98,7 +107,7 @@ export function adviseOnOwners(node: NodeContext, isMeant: (id: string) => boole
   if (owners === undefined || owners.includes(node.membership.self.peerId)) return undefined
   return (
     `run this on an owner of the folder (${owners.map(namesOf(node)).join(', ')}); ` +
-    'if all owners are lost, remove them with "kairos member rm NAME --lost", and repeat it here'
+    `if all owners are lost, remove them with ${kairos('member rm NAME --lost', '"')}, and repeat it here`
   )
 }
 
@@ -107,6 +116,9 @@ export const checkOrphans = (node: NodeContext): Finding[] =>
     warning(
       'folder owners',
       `no owner of folder ${id.slice(0, 12)} is a member any more`,
-      phrase(adviceOnOrphan(id), command('folder rm', [id.slice(0, 12), '--everywhere'], { if: 'lost' })),
+      joinAdvice(
+        [adviceOnOrphan(id), phrase('', command('folder rm', [id.slice(0, 12), '--everywhere'], { if: 'lost' }))],
+        '',
+      ),
     ),
   )

@@ -1,4 +1,5 @@
 import { generationOf } from '../../../../../consensus/cell-state/index.ts'
+import { elsewhere, kairos, suggest } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { Pause } from '../../../../../protocols/shared/pause.ts'
 import { reportsStaleHead } from '../../../../../protocols/shared/released-texts.ts'
@@ -100,7 +101,7 @@ export class HomeServer {
         'E_FOLDER_DENIED',
         'the home cell was restored from a backup, and has not confirmed its shares',
         {
-          hint: 'its owner can run `kairos share confirm` there',
+          hint: suggest`its owner can run ${elsewhere('share confirm')} there`,
         },
       )
     const needed = FOR_OWNERS.includes(op) ? 'owner' : FOR_WRITERS.includes(op) ? 'writer' : 'reader'
@@ -110,9 +111,10 @@ export class HomeServer {
     const message =
       role === undefined ? 'the folder is not shared with this node' : `this node is only a ${role} of the folder`
     // A writer that a restore has dropped also begins by reading, so the advice must not make it a reader.
-    const flag = needed === 'reader' ? '`, and add --as reader if that node must not write' : ` --as ${needed}\``
+    const share = elsewhere('folder share', ['FOLDER', peerId, ...(needed === 'reader' ? [] : ['--as', needed])])
+    const flag = needed === 'reader' ? ', and add --as reader if that node must not write' : ''
     throw new CodedError('E_FOLDER_DENIED', message, {
-      hint: `an owner can run \`kairos folder share FOLDER ${peerId}${flag}`,
+      hint: suggest`an owner can run ${share}${flag}`,
     })
   }
 
@@ -135,7 +137,7 @@ export class HomeServer {
       'E_FOLDER_UNKNOWN',
       `cell ${this.#node.membership.self.cell} does not have the folder ${id}`,
       {
-        hint: 'an owner has removed it, or the cell was restored from an older backup; `kairos folder add` uploads the files anew',
+        hint: `an owner has removed it, or the cell was restored from an older backup; ${kairos('folder add')} uploads the files anew`,
       },
     )
   }

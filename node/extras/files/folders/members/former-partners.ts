@@ -1,3 +1,4 @@
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
 import { hasStoredState } from '../../../../base/host/stored-state.ts'
@@ -47,7 +48,7 @@ async function takeOff(node: NodeContext, { id, name }: FolderRow, cell: string,
   if (doubtful === undefined) return
   throw new CodedError(
     'E_PEER_UNREACHABLE',
-    `the folder ${name} is shared with ${doubtful}, which cannot be reached and may belong to the former operator ${cell}; start that device, or run \`kairos folder unshare ${id.slice(0, 12)} ${doubtful}\``,
+    `the folder ${name} is shared with ${doubtful}, which cannot be reached and may belong to the former operator ${cell}; start that device, or run ${kairos(`folder unshare ${id.slice(0, 12)} ${doubtful}`)}`,
   )
 }
 

@@ -1,3 +1,4 @@
+import { elsewhere, suggest } from '../../../../../protocols/shared/advice.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
 import { hasStoredState } from '../../../../base/host/stored-state.ts'
 import { OWNER } from '../../../../base/http/caller.ts'
@@ -24,7 +25,8 @@ export async function takeOffFolders(node: NodeContext, peerId: string): Promise
       known && (await node.api.call(unshareFolder, { name: id, node: peerId }, options).catch(() => undefined))
     if (done !== undefined)
       return [`It was taken off the folder ${name}, which has a new key.`, ...(done.document.warnings ?? [])]
-    return `Its key still opens the folder ${name}; run \`kairos folder unshare ${name} ${peerId}\` on a device that owns it.`
+    return suggest`Its key still opens the folder ${name}; run ${elsewhere('folder unshare', [name, peerId])} on a device that owns it.`
+      .text
   })
   return (await Promise.all(advice)).flat()
 }

@@ -1,4 +1,5 @@
 /** Finds what the home cell can no longer read of the newest version, and stores it again from this device's files. */
+import { elsewhere, suggest } from '../../../../../protocols/shared/advice.ts'
 import { backoffMs } from '../../../../../protocols/shared/backoff.ts'
 import { readUnchanged, verified } from './content.ts'
 import { codeOf, reasonOf } from './disk.ts'
@@ -16,7 +17,8 @@ const MAX_REMEMBERED = 10_000
 const DAMAGED = 'its stored copy is damaged'
 const NO_SOURCE = `${DAMAGED}; a device that has the file and may write stores it again; if none has it, restore an earlier version or delete it`
 const LOST_LISTING =
-  'a stored listing of the folder is damaged, so some files cannot be restored; `kairos doctor` on the home cell says more'
+  suggest`a stored listing of the folder is damaged, so some files cannot be restored; ${elsewhere('doctor')} on the home cell says more`
+    .text
 
 export class Healer {
   /** What is still unreadable. */

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { chmod, mkdir, readdir, rmdir, stat, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { syncDirectory, writeFileDurable } from '../../../../base/storage/files.ts'
 import { Stoppage } from './causes.ts'
 import { readText, realDisk, type Disk, type Facts } from './disk.ts'
@@ -57,6 +58,6 @@ export async function checkMarker(disk: Disk, directory: string, marker: string)
   if (facts !== undefined && (await readText(disk, markerFile(directory))) === marker) return facts
   throw new Stoppage(
     'marker-missing',
-    `the marker ${OWN_DIRECTORY}/id is missing or belongs to another folder; mount the disk, or run "kairos folder rm" and then "kairos folder join"`,
+    `the marker ${OWN_DIRECTORY}/id is missing or belongs to another folder; mount the disk, or run ${kairos('folder rm', '"')} and then ${kairos('folder join', '"')}`,
   )
 }

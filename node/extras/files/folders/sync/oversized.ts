@@ -1,4 +1,5 @@
 /** Decides which uploads have no room, so that they are neither read nor put into a commit with others. */
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { humanSize } from '../../../../base/cli/text.ts'
 import type { Room } from './ports.ts'
 
@@ -7,7 +8,7 @@ export const LARGE_BYTES = 1_048_576
 /** Encryption adds a header to each piece, and the listing gets a line. */
 const OVERHEAD = { bytes: 512, share: 0.001 }
 const RETRY_MS = 3_600_000
-const REMEDY = 'raise content.quota_bytes there, run "kairos folder prune", or ignore the file'
+const REMEDY = `raise content.quota_bytes there, run ${kairos('folder prune', '"')}, or ignore the file`
 
 export interface Upload {
   path: string

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import type { CutContent } from '../format/index.ts'
 import { Changed, counted, inParallel, readUnchanged, verified } from './content.ts'
 import { codeOf, reasonOf } from './disk.ts'
@@ -171,7 +172,7 @@ export class Push {
       this.waiting.set(path, to)
       transfer.holdBack(
         path,
-        `its deletion is postponed, because it may have moved to ${to}; if it has not, run "kairos folder resume"`,
+        `its deletion is postponed, because it may have moved to ${to}; if it has not, run ${kairos('folder resume', '"')}`,
       )
     }
     this.#holdBackDepartures()

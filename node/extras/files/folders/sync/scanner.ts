@@ -1,3 +1,4 @@
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { stampOf, trustedStamp } from '../../../../base/storage/stamps.ts'
 import { findCause } from './causes.ts'
 import { Changed, hashOf, inParallel, readUnchanged } from './content.ts'
@@ -26,7 +27,7 @@ const MAX_HINTS = 4000
 
 const blocked = (reason: string): Blocked => ({ kind: 'blocked', reason })
 const foreign = (reason: string): Blocked => ({ ...blocked(reason), isForeign: true })
-const UNSYNCED_LINK = `it is a symbolic link${IS_WINDOWS ? '' : '; see "kairos folder symlinks"'}`
+const UNSYNCED_LINK = `it is a symbolic link${IS_WINDOWS ? '' : `; see ${kairos('folder symlinks', '"')}`}`
 const MOUNTED = 'another disk is mounted there'
 
 /** @param rules - the texts of several ignore files, with a zero byte between them */

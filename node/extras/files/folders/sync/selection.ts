@@ -1,4 +1,5 @@
 /** Decides which paths of a folder a device holds. An empty selection holds everything. */
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import type { Folder } from './folder.ts'
 import { conflictOf, IGNORE_FILE } from './names.ts'
 import { kindOnDisk } from './symlinks.ts'
@@ -7,8 +8,7 @@ import { childOf, parentOf, upFrom, type BaseEntry } from './tree.ts'
 
 export type Holds = (path: string) => boolean
 
-export const NOT_HELD =
-  'it is not sent, because it lies outside the paths that this device holds; see "kairos folder only"'
+export const NOT_HELD = `it is not sent, because it lies outside the paths that this device holds; see ${kairos('folder only', '"')}`
 
 /** A device also holds the directories above its paths, the ignore file, and the conflict copies of whatever it holds. */
 export function holdsOf(only: readonly string[]): Holds {

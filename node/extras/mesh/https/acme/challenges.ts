@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import { isIP } from 'node:net'
 import { createSecureContext } from 'node:tls'
 import { promisify } from 'node:util'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../../protocols/shared/errors.ts'
 import { printable } from '../../../../base/cli/text.ts'
 import type { Proof } from '../types.ts'
@@ -12,7 +13,7 @@ import { createProof } from './signing.ts'
 const PRESENT_MS = 600_000
 /** The node cannot stop until the hook has cleaned up. */
 const CLEANUP_MS = 10_000
-const THEN = 'and then run `kairos https renew`'
+const THEN = `and then run ${kairos('https renew')}`
 
 /** One way to prove control of a host. */
 export interface Solver {
@@ -57,7 +58,7 @@ export function byHandshake(proofs: Map<string, Proof>, port: number): Solver {
       return new Unreached(
         `has not reached this node at port 443 of ${host}`,
         problem,
-        `${point}${open}; then run \`kairos https renew\``,
+        `${point}${open}; then run ${kairos('https renew')}`,
       )
     },
   }

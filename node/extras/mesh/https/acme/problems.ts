@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { printable } from '../../../../base/cli/text.ts'
 
@@ -27,7 +28,7 @@ const HINTS: Readonly<Record<string, string>> = {
   invalidContact: 'correct https.acme.email',
   invalidProfile: 'correct or remove https.acme.profile',
   externalAccountRequired: 'choose an authority that needs no external account, or set https.tls',
-  userActionRequired: 'do what the authority asks, and then run `kairos https renew`',
+  userActionRequired: `do what the authority asks, and then run ${kairos('https renew')}`,
 }
 
 /** Only a person can end these refusals. */
@@ -50,7 +51,7 @@ export class Refusal extends CodedError {
     const kind = /^urn:ietf:params:acme:error:(\w{1,40})$/.exec(problem.type)?.[1] ?? 'no reason given'
     const known = Object.hasOwn(HINTS, kind) ? HINTS[kind] : undefined
     super('E_ACME_REFUSED', `the certificate authority ${what}: ${wordsOf(problem) || kind}`, {
-      hint: known ?? hint ?? 'check https.url and https.acme, and then run `kairos https renew`',
+      hint: known ?? hint ?? `check https.url and https.acme, and then run ${kairos('https renew')}`,
     })
     this.kind = kind
     this.isFinal = FINAL.test(kind)

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../../protocols/shared/errors.ts'
 import type { Sublevel } from '../../../../base/storage/sublevel.ts'
 import { Certificate, type ManagedCertificate } from '../certificate.ts'
@@ -8,7 +9,7 @@ import { hasCome, LONGEST_PAUSE_MS, pauseAfterFailuresMs, renewalTime, usualPaus
 const MIN_ASK_MS = 60_000
 /** A rate limit may concern one host alone, so it holds up the others for no longer than this. */
 const MAX_SHARED_LIMIT_MS = 3_600_000
-const INTERRUPTED = { message: 'the last order was interrupted', hint: 'run `kairos https renew`' }
+const INTERRUPTED = { message: 'the last order was interrupted', hint: `run ${kairos('https renew')}` }
 
 const recordSchema = z.object({
   identity: z.object({ cert: z.string(), key: z.string() }).optional(),

@@ -2,6 +2,7 @@ import { hash, randomUUID } from 'node:crypto'
 import { z } from 'zod'
 import { requestOf } from '../../../../../consensus/cell-state/index.ts'
 import type { PushAnswer, PushRequest, Subscription } from './schemas.ts'
+import { elsewhere, suggest } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import { holds } from '../../../../base/host/member-limit.ts'
@@ -148,7 +149,7 @@ export class Browsers {
     for (const [name, one] of all) if (this.#isReplacedBy(one, member, id)) return name
     if (all.size >= MAX_BROWSERS)
       throw new CodedError('E_CHANNEL_LIMIT', `${MAX_BROWSERS} browsers already get notifications`, {
-        hint: 'remove one with `kairos channel rm NAME` on a full node',
+        hint: suggest`remove one with ${elsewhere('channel rm', ['NAME'])} on a full node`,
       })
     const { membership } = this.#node
     const called = (membership.recall(member) ?? membership.self).name.toLowerCase()

@@ -1,3 +1,4 @@
+import { elsewhere, kairos, suggest } from '../../../../../protocols/shared/advice.ts'
 import { anySignal } from '../../../../../protocols/shared/any-signal.ts'
 import { CodedError, codeOf, messageOf } from '../../../../../protocols/shared/errors.ts'
 import type { KeyedLock } from '../../../../../protocols/shared/keyed-lock.ts'
@@ -226,7 +227,7 @@ function withErasure(amendments: Amendments, erasure: Erasure): Erasure[] {
     'E_READINGS_FULL',
     `the readings of this site have reached their limit of ${erasures.length - 1} erasures`,
     {
-      hint: 'export them, remove them with `kairos signal forget`, and import the correct ones',
+      hint: `export them, remove them with ${kairos('signal forget')}, and import the correct ones`,
     },
   )
 }
@@ -235,7 +236,7 @@ function withErasure(amendments: Amendments, erasure: Erasure): Erasure[] {
 export function requireConfirmedClock({ clock, membership }: NodeContext): void {
   if (clock.isUnconfirmed)
     throw new CodedError('E_CELL_CLOCK', `the clock is unconfirmed on ${membership.self.name}`, {
-      hint: '`kairos doctor` on that node says what to do',
+      hint: suggest`${elsewhere('doctor')} on that node says what to do`,
     })
 }
 

@@ -2,6 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { Member } from '../../../../../protocols/admission/index.ts'
 import type { RequestOf } from '../peer-routes.ts'
+import { elsewhere, suggest } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { requireRight } from '../../../../base/host/member-limit.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
@@ -126,7 +127,7 @@ function checkRoom(
       'E_READINGS_FULL',
       `the cell already keeps ${MAX_SIGNALS_OF_SITE} signals of ${site.name}, which is the limit`,
       {
-        hint: 'remove the readings of one with `kairos signal forget` on a full node',
+        hint: suggest`remove the readings of one with ${elsewhere('signal forget')} on a full node`,
       },
     )
   const growth = bytesOf(after, nowMs) - (before === undefined ? 0 : bytesOf(before, nowMs))

@@ -1,3 +1,4 @@
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { findFoldedTag } from '../../../../sensing/signals/index.ts'
 import type { Erasing, Subject } from './rewrite.ts'
@@ -13,7 +14,7 @@ export async function refuseFoldedLabels({ reader, root, signal }: Subject, eras
       if (tag === undefined) continue
       const message = `nothing was erased, because some series may hold the label ${JSON.stringify(tag)} within labels_hash`
       throw new CodedError('E_READINGS_SERIES', message, {
-        hint: `select by container_name, labels_hash or measurement instead; \`kairos signal series ${root.signal}\` lists them`,
+        hint: `select by container_name, labels_hash or measurement instead; ${kairos(`signal series ${root.signal}`)} lists them`,
       })
     }
 }

@@ -1,5 +1,6 @@
 import { roster } from '../../../../../consensus/cell-state/index.ts'
 import { LAST_US } from '../../../../../protocols/readings/limits.ts'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import { holds } from '../../../../base/host/member-limit.ts'
@@ -45,7 +46,7 @@ export function amendingHandlers(ports: CellPorts, amender: () => Amender): Hand
       const [own, erasing] = [amender(), { ...spanAsked(from ?? 0, to), where: Object.entries(where ?? {}) }]
       if (from === undefined && params.to === undefined && erasing.where.length === 0)
         throw new CodedError('E_INVALID_INPUT', 'an erasure needs a span or a series', {
-          hint: 'give --from, --to or --where; `kairos signal forget` removes all readings of a site',
+          hint: `give --from, --to or --where; ${kairos('signal forget')} removes all readings of a site`,
         })
       const askSites = (peerIds: string[]) =>
         Promise.all(peerIds.map((one) => turns.run(() => own.askSite({ signal: name, site: one }, signal))))

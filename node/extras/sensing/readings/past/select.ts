@@ -1,4 +1,5 @@
 // Finds the sites of a span, and says what is missing from it.
+import { elsewhere, kairos, suggest, type Advice } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
 import { areClocksTooCoarse, ASSUMED_ERROR_MS } from '../../../../sensing/phase/index.ts'
@@ -54,7 +55,7 @@ export async function select(reader: Reader, params: SpanParams): Promise<Select
     for (const site of sites)
       for await (const _ of sightingsOf(reader, site, span, selection.isWanted)) return selection
   throw new CodedError('E_READINGS_NONE', `the signal ${name} has no series${whereText(where)}`, {
-    hint: `\`kairos signal series ${name}\` lists its series`,
+    hint: `${kairos(`signal series ${name}`)} lists its series`,
   })
 }
 
@@ -75,17 +76,17 @@ async function selectSites({ node, store, signal }: Reader, params: SpanParams):
   missing.push(...found.waiting.map((site) => `${site} has readings that its cell has not stored yet`))
   if (sites.length === 0) {
     if (found.waiting.length > 0)
-      throw partial(missing, 'try again later; `kairos query backlog --all` says why they wait')
+      throw partial(missing, `try again later; ${kairos('query backlog --all')} says why they wait`)
     if (found.lackingCells.length > 0)
       throw partial(
         missing,
-        `start the nodes that hold them; if they are gone, as after a restore without content, run \`kairos signal forget ${name} SITE\` in that cell`,
+        suggest`start the nodes that hold them; if they are gone, as after a restore without content, run ${elsewhere('signal forget', [name, 'SITE'], { on: 'cells' })} in that cell`,
       )
-    if (missing.length > 0) throw partial(missing, 'try again later; `kairos peers` shows who is connected')
+    if (missing.length > 0) throw partial(missing, `try again later; ${kairos('peers')} shows who is connected`)
     const others = wanted === undefined ? [] : (await store.records(name, signal)).sites
     if (others.length > 0) throw noSuchSite(others, wanted!)
     throw new CodedError('E_NOT_KEPT', `no site keeps the readings of ${name}`, {
-      hint: `a site keeps them if its signal was added with --keep, such as --keep 30d; another operator must also run \`kairos signal set ${name} --share ${node.membership.self.cell}\``,
+      hint: suggest`a site keeps them if its signal was added with --keep, such as --keep 30d; another operator must also run ${elsewhere('signal set', [name, '--share', node.membership.self.cell], { on: 'cells' })}`,
     })
   }
   for (const { name: site, root, open, isBehind } of sites) {
@@ -163,7 +164,7 @@ export function expiredText(site: string, lastUs: number): string {
   return `readings of ${site} up to ${timeText(Math.ceil(lastUs / 1000))} have expired`
 }
 
-export function partial(missing: readonly string[], hint: string): CodedError {
+export function partial(missing: readonly string[], hint: string | Advice): CodedError {
   const more = missing.length > 3 ? `; and ${missing.length - 3} more` : ''
   return new CodedError('E_READINGS_PARTIAL', `the span is not complete: ${missing.slice(0, 3).join('; ')}${more}`, {
     hint,

@@ -7,6 +7,7 @@ import { entryIn } from '../../../../../consensus/light/state-entry.ts'
 import type { Verifier } from '../../../../../consensus/light/strict.ts'
 import { cidText, keyOfPeerId } from '../../../../../consensus/light/text.ts'
 import { cidOf } from '../../../../../consensus/chain/cid.ts'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { matcherOf } from '../../../../../protocols/readings/series.ts'
 import { amendmentsCodec, concerns, type Amendments, type Erasure } from '../format/amendments.ts'
@@ -176,7 +177,7 @@ function isSigned(root: Root, verify: Verifier): boolean {
 
 export function refusal(why: string): CodedError {
   return new CodedError('E_READINGS_PROOF', `the file does not prove its readings: ${why}`, {
-    hint: 'do not rely on it; ask for the file as `kairos signal prove` wrote it',
+    hint: `do not rely on it; ask for the file as ${kairos('signal prove')} wrote it`,
   })
 }
 

@@ -11,6 +11,7 @@ import {
 } from '../../../../../consensus/light/read.ts'
 import { MAX_PATH } from '../../../../../consensus/light/state-entry.ts'
 import type { Tags } from '../../../../../protocols/readings/series.ts'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../../protocols/shared/errors.ts'
 import type { Span } from '../format/columns.ts'
 import { cidOfBlock } from '../format/tree.ts'
@@ -102,7 +103,7 @@ export function decodeProof(bytes: Uint8Array): ReadingsProof {
     }
   } catch (cause) {
     throw new CodedError('E_LIGHT_FILE', `the file is not a proof of readings: ${messageOf(cause)}`, {
-      hint: 'give a whole file that `kairos signal prove` wrote',
+      hint: `give a whole file that ${kairos('signal prove')} wrote`,
       cause,
     })
   }

@@ -1,4 +1,5 @@
 import { decodeExport } from '../../../../../consensus/light/file.ts'
+import { elsewhere, kairos, suggest } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf } from '../../../../../protocols/shared/errors.ts'
 import { verifyBytes } from '../../../../../protocols/shared/signature.ts'
 import type { NodeContext } from '../../../../base/host/node-context.ts'
@@ -196,6 +197,6 @@ async function fitted(attested: Pick<Frame, 'epoch' | 'sites' | 'blocks'>, wante
 
 function unproven(why: string): CodedError {
   return new CodedError('E_READINGS_UNPROVEN', `the readings cannot be proved now: ${why}`, {
-    hint: 'try again in a moment, or choose a site with --site. `kairos status` tells whether the chain advances. A restored cell proves nothing until `kairos recover` on its node has had the other operators accept it',
+    hint: suggest`try again in a moment, or choose a site with --site. ${kairos('status')} tells whether the chain advances. A restored cell proves nothing until ${elsewhere('recover', [], { on: 'cells' })} on its node has had the other operators accept it`,
   })
 }

@@ -3,6 +3,7 @@ import { decodeExport, readEpoch } from '../../../../../consensus/light/file.ts'
 import { recoveryRow, recoveryText } from '../../../../../consensus/light/recovery.ts'
 import { cidText } from '../../../../../consensus/light/text.ts'
 import { verifyExport } from '../../../../../consensus/light/verify-export.ts'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { verifyBytes } from '../../../../../protocols/shared/signature.ts'
 import type { Io } from '../../../../base/cli/io.ts'
 import { writeOutput } from '../../../../base/cli/output.ts'
@@ -55,7 +56,7 @@ export async function save(io: Io, file: Uint8Array, output: string, missing: st
 export async function verify(io: Io, path: string, flags: VerifyFlags & { format: ExportFormat }): Promise<void> {
   const file = await readBounded(
     path,
-    'give a file that `kairos signal prove` wrote',
+    `give a file that ${kairos('signal prove')} wrote`,
     io.signal,
     MAX_READINGS_PROOF_BYTES,
   )

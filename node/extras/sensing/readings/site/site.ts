@@ -1,5 +1,5 @@
 import { hasHandedOver } from '../../../../../consensus/cell-state/index.ts'
-import { RECOVER, suggest } from '../../../../../protocols/shared/advice.ts'
+import { elsewhere, kairos, RECOVER, suggest } from '../../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../../protocols/shared/errors.ts'
 import { Semaphore } from '../../../../../protocols/shared/semaphore.ts'
 import { counted } from '../../../../base/cli/text.ts'
@@ -95,8 +95,8 @@ export class Site {
           code: codeOf(error),
           message: `the cell does not take ${counted(kept.readings, 'reading')} of ${name} from ${self.name}: ${why}`,
           remedy: isMissing
-            ? `start the members that are away; if the block is lost, \`kairos signal forget ${name} ${self.peerId}\` deletes all that the cell holds of the signal`
-            : `\`kairos doctor\` on ${self.name} says what to do`,
+            ? `start the members that are away; if the block is lost, ${kairos(`signal forget ${name} ${self.peerId}`)} deletes all that the cell holds of the signal`
+            : suggest`${elsewhere('doctor')} on ${self.name} says what to do`,
         })
       }
     return losses
@@ -107,7 +107,7 @@ export class Site {
     const kept = this.signals.get(name)
     if (kept?.isRecording === true) return kept
     throw new CodedError('E_NOT_KEPT', `this node does not keep the readings of a signal ${name}`, {
-      hint: `add it first, for example with \`kairos signal add ${name} --push --level --keep 365d\`, or give --keep to \`kairos signal set ${name}\` if it exists`,
+      hint: `add it first, for example with ${kairos(`signal add ${name} --push --level --keep 365d`)}, or give --keep to ${kairos(`signal set ${name}`)} if it exists`,
     })
   }
 
@@ -156,7 +156,7 @@ export class Site {
     const { cellState, membership } = this.#ports.node
     if (cellState === undefined || !hasHandedOver(cellState.tree, membership.self.peerId)) return
     throw new CodedError('E_OUTCOME_UNKNOWN', 'this node has been replaced, so the readings may not reach its cell', {
-      hint: suggest`send them to its successor, which \`kairos status\` names; if that has failed, run ${RECOVER}`,
+      hint: suggest`send them to its successor, which ${kairos('status')} names; if that has failed, run ${RECOVER}`,
     })
   }
 
@@ -175,7 +175,7 @@ export class Site {
   readonly #room: Room = async (bytes, write) => {
     if (this.backlogBytes <= this.#config.backlog_bytes) return this.#disk.write(bytes, write)
     throw new CodedError('E_READINGS_FULL', `the backlog of readings has reached ${this.#config.backlog_bytes} bytes`, {
-      hint: '`kairos doctor` says why it is not handed in; readings.backlog_bytes sets its size',
+      hint: `${kairos('doctor')} says why it is not handed in; readings.backlog_bytes sets its size`,
     })
   }
 }

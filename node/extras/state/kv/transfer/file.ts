@@ -1,6 +1,7 @@
 // The format of `kairos kv export` (docs/extras/keys.md, "Export and import").
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { LF, LineSplitter } from '../../../../base/text/lines.ts'
 import { isLease, type Item, type Source } from './types.ts'
@@ -79,7 +80,7 @@ async function* split(name: string, chunks: AsyncIterable<Uint8Array>): AsyncGen
   for await (const chunk of chunks) {
     if (isFirst && !OPENING.subarray(0, chunk.length).equals(chunk.subarray(0, OPENING.length))) {
       const hint = 'to import a snapshot of etcd, restore it into etcd and use --from-etcd URL'
-      throw unusable(name, 'was not written by `kairos kv export`', hint)
+      throw unusable(name, `was not written by ${kairos('kv export')}`, hint)
     }
     isFirst = false
     for (const text of splitter.take(chunk)) yield Buffer.concat([text, Buffer.of(LF)])

@@ -1,6 +1,7 @@
 import { stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../../base/cli/client.ts'
 import { readSource } from '../../../../base/cli/input.ts'
@@ -90,7 +91,7 @@ async function warnIfBehind(io: Io, target: KeyStore, flags: Flags, revision: nu
   const remedy =
     target.advance === undefined
       ? `restore a snapshot of etcd with \`etcdutl snapshot restore --bump-revision ${revision} --mark-compacted\``
-      : `run \`kairos kv advance ${revision}\`, which needs kv.write for all keys`
+      : `run ${kairos(`kv advance ${revision}`)}, which needs kv.write for all keys`
   const problem = `${target.name} is at revision ${reached}, but clients of the source have seen ${revision}`
   io.note(`warning: ${problem}; restart those clients, or ${remedy}`)
 }

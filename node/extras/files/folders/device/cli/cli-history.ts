@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../../../protocols/shared/advice.ts'
 import { createClient } from '../../../../../base/cli/client.ts'
 import { noteCut, type Io } from '../../../../../base/cli/io.ts'
 import { examples } from '../../../../../base/cli/program.ts'
@@ -31,7 +32,7 @@ function notesOf(found: FolderChanges): string[] {
   return [
     ...staleLines(found),
     ...(changes.length > 0
-      ? [`To get a file back, run: kairos folder restore ${name} PATH --at VERSION --beside`]
+      ? [`To get a file back, run: ${kairos(`folder restore ${name} PATH --at VERSION --beside`, '')}`]
       : []),
   ].map(printable)
 }

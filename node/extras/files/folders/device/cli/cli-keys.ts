@@ -1,5 +1,6 @@
 /** The verbs that make, list, revoke and use recovery keys. */
 import type { Command } from 'commander'
+import { kairos } from '../../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../../../base/cli/client.ts'
 import { advise, type Io } from '../../../../../base/cli/io.ts'
@@ -32,7 +33,10 @@ export function addVerb(folder: Command, io: Io): void {
     await deliverKey(io, keyFile, added, added.recoveryKey)
     const { name, directory } = added
     if (io.flags.json === undefined)
-      advise(io, printable(`${directory} is now the folder ${name}. Follow it with \`kairos folder status ${name}\`.`))
+      advise(
+        io,
+        printable(`${directory} is now the folder ${name}. Follow it with ${kairos(`folder status ${name}`)}.`),
+      )
   })
   examples(command, 'kairos folder add ~/Photos --with beta --key-file photos.key')
 }
@@ -52,7 +56,7 @@ export function recoverVerb(folder: Command, io: Io): void {
     },
     text(done) {
       for (const line of done.warnings) io.note(printable(line))
-      advise(io, 'To sync these files again, run `kairos folder add DIRECTORY --key-file NEW_FILE`.')
+      advise(io, `To sync these files again, run ${kairos('folder add DIRECTORY --key-file NEW_FILE')}.`)
       return recoveredText(done)
     },
     exitCode: ({ isComplete, skipped }) => (isComplete === false || skipped.length > 0 ? EXIT.error : EXIT.ok),

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../../../protocols/shared/advice.ts'
 import { advise, type Io } from '../../../../../base/cli/io.ts'
 import { routeVerb } from '../../../../../base/cli/route-verb.ts'
 import { humanSize, printable, table } from '../../../../../base/cli/text.ts'
@@ -22,7 +23,7 @@ export function linkVerbs(folder: Command, io: Io): void {
     after({ expires, name, link }) {
       if (io.flags.json !== undefined) return
       advise(io, `Anybody who has this link can download the file until ${expires}. It is shown only now.`)
-      advise(io, printable(`"kairos folder unlink ${name} ${link}" revokes it.`))
+      advise(io, printable(`${kairos(`folder unlink ${name} ${link}`, '"')} revokes it.`))
     },
   })
   routeVerb(folder, io, listFolderLinks, {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../../../protocols/shared/errors.ts'
 import { createClient } from '../../../../../base/cli/client.ts'
 import type { Io } from '../../../../../base/cli/io.ts'
@@ -12,7 +13,7 @@ function selectedText({ name, only }: { name: string; only: string[] }): string 
     `This device now holds only these paths of ${name}:`,
     ...only.map((path) => `  ${path}`),
     'Its other synced files move to its trash, and stay in the folder on other devices.',
-    `To free their room at once, run "kairos folder trash empty ${name} --stored".`,
+    `To free their room at once, run ${kairos(`folder trash empty ${name} --stored`, '"')}.`,
   ]
     .map(printable)
     .join('\n')
@@ -28,7 +29,7 @@ export function onlyVerb(folder: Command, io: Io): void {
     .action(async (name: string, only: string[], { all = false }: { all?: boolean }) => {
       if (all === only.length > 0)
         throw new CodedError('E_INVALID_INPUT', 'give either paths or --all', {
-          hint: `"kairos folder status ${name}" shows what this device holds now`,
+          hint: `${kairos(`folder status ${name}`, '"')} shows what this device holds now`,
         })
       const selected = await createClient(io).ask(selectInFolder, { name, only })
       await io.document(selected, () => selectedText(selected))

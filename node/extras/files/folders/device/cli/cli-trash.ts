@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { kairos } from '../../../../../../protocols/shared/advice.ts'
 import type { Io } from '../../../../../base/cli/io.ts'
 import { examples } from '../../../../../base/cli/program.ts'
 import { routeVerb } from '../../../../../base/cli/route-verb.ts'
@@ -7,8 +8,7 @@ import { EXIT } from '../../../../../base/host/error-kinds.ts'
 import * as routes from '../routes.ts'
 import { amount, skippedLines } from '../text.ts'
 
-const KEPT =
-  'A kept file may be the only copy. "kairos folder trash restore" brings it back, and "empty" without --stored deletes it.'
+const KEPT = `A kept file may be the only copy. ${kairos('folder trash restore', '"')} brings it back, and "empty" without --stored deletes it.`
 const SUPERSEDED =
   'A superseded file was changed or deleted on another device while the home cell was off, so no version has it. It stays for up to 30 days.'
 

@@ -3,6 +3,7 @@
  * return quiet. The versions and their merge do not change: this only moves bases, and makes some paths wait.
  * `docs/internals/folder-sync.md` has the rules.
  */
+import { kairos } from '../../../../../../protocols/shared/advice.ts'
 import type { BusyFiles } from '../busy-files.ts'
 import type { Folder } from '../folder.ts'
 import type { Replacement } from '../mass-change.ts'
@@ -67,7 +68,7 @@ export class DirectSync {
       const why = peerIds.some((peerId) => this.meetings.others.includes(peerId))
         ? `it waits for ${awaits.join(' and ')}, which may have a later change of it`
         : `it came from ${awaits.join(' and ')}, which may no longer write to the folder, so check it`
-      const reason = `${why}; it syncs anyway after seven days, or after "kairos folder resume"`
+      const reason = `${why}; it syncs anyway after seven days, or after ${kairos('folder resume', '"')}`
       return [path, { path, reason, awaits }]
     }
     return new Map(Array.from(this.#return.awaited, ([path, peerIds]) => describe(path, peerIds)))
