@@ -228,7 +228,7 @@ describe('folders whose home cell is restored from a backup', function () {
     await says('desk', 'folder status again --wait', /in sync/)
     await did('desk', `folder restore again --to ${path('stored')}`)
     assert.deepEqual(filesIn('stored'), { thesis: 'first draft' })
-    const [, remove] = /kairos (folder rm \w+ --everywhere)/.exec((await run('desk', 'folder history lost')).stderr)!
+    const [, remove] = /kairos .*?(folder rm \w+ --everywhere)/.exec((await run('desk', 'folder history lost')).stderr)!
     await did('desk', `${remove} --yes`)
   })
 })
