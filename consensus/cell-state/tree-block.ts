@@ -51,7 +51,7 @@ export function lengthOf({
   let length = 1 + headBytes(layer) + headBytes(keys.length) + headBytes(values.length) + headBytes(links.length)
   for (const key of keys) length += headBytes(key.length) + key.length
   for (const { byteLength } of values) length += headBytes(byteLength) + byteLength
-  for (const link of links) length += link === null ? 1 : LINK.length + DIGEST_BYTES
+  for (const link of links) length += link ? LINK.length + DIGEST_BYTES : 1
   return length
 }
 
@@ -87,6 +87,11 @@ export function decodeNode(block: Uint8Array, maxBytes = MAX_BLOCK_BYTES): NodeB
   return new Reader(block).node()
 }
 
+/** Finds a value without decoding the other entries. The block must be one that this member made or has checked. */
+export function valueInBlock(block: Uint8Array, key: string): Uint8Array | undefined {
+  return new Reader(block).valueAt(key)
+}
+
 class Reader {
   readonly #block: Buffer
   #at = 0
@@ -104,6 +109,29 @@ class Reader {
     const links = this.#list(() => this.#link())
     if (this.#at !== this.#block.byteLength) throw new RangeError('something follows')
     return { layer, keys, values, links }
+  }
+
+  valueAt(key: string): Uint8Array | undefined {
+    this.#head(LIST)
+    this.#head(UINT)
+    let found = -1
+    for (let at = 0, count = this.#head(LIST); at < count; at++) {
+      const length = this.#head(TEXT)
+      if (length === key.length && this.#spells(key)) found = at
+      this.#at += length
+    }
+    if (found < 0) return undefined
+    for (this.#head(LIST); found > 0; found--) {
+      const length = this.#head(BYTES)
+      this.#at += length
+    }
+    return this.#take(this.#head(BYTES))
+  }
+
+  /** Neighbouring keys begin alike, so this compares from the end. */
+  #spells(key: string): boolean {
+    for (let at = key.length - 1; at >= 0; at--) if (this.#block[this.#at + at] !== key.charCodeAt(at)) return false
+    return true
   }
 
   #list<T>(read: () => T): T[] {
@@ -138,7 +166,7 @@ class Reader {
 
   /** @returns the value of a head of the shortest form */
   #head(major: number): number {
-    const info = this.#block.readUInt8(this.#at++) - major
+    const info = (this.#block[this.#at++] ?? -1) - major
     if (info >= 0 && info < 24) return info
     const width = info === 24 ? 1 : info === 25 ? 2 : info === 26 ? 4 : 0
     if (width === 0) throw new RangeError('another type, or a number out of range')

@@ -128,7 +128,7 @@ export function backlogOf(tree: Tree): { nodeBytes: number; openBytes: number; s
 }
 
 /**
- * Prepares a fold, on which later trees build from now on. Each step folds one change.
+ * Prepares a fold, on which later trees build from now on. Each step folds some dozens of changes.
  *
  * @returns for each step the nodes so far, under a divider if they belong to the annex
  */

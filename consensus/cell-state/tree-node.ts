@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { CID } from 'multiformats/cid'
 import { create as createDigest } from 'multiformats/hashes/digest'
 import { DIVIDER } from './limits.ts'
-import { decodeNode, encodeNode, lengthOf, type NodeBlock } from './tree-block.ts'
+import { decodeNode, encodeNode, lengthOf, valueInBlock, type NodeBlock } from './tree-block.ts'
 
 const DAG_CBOR = 0x71
 const SHA2_256 = 0x12
@@ -22,6 +22,8 @@ export interface NodeBody {
 /** Supplies the bodies of stored nodes. */
 export interface NodeSource {
   read(node: TreeNode): NodeBody
+  /** Returns a leaf's block without decoding it. */
+  leaf(node: TreeNode): Uint8Array
 }
 
 /** Describes a stored node without its contents. */
@@ -49,6 +51,8 @@ export class TreeNode {
   #children: readonly (TreeNode | undefined)[]
   #content: Content | undefined
   #block: Uint8Array | undefined
+  /** The size of the block, once it has been measured. */
+  #length = 0
   /** The block's hash as latin1, which takes a third of the memory of an array. */
   #hash: string | undefined
 
@@ -119,6 +123,22 @@ export class TreeNode {
     return (body.content ??= decodeNode(body.block, Infinity))
   }
 
+  /** The contents of a leaf that is about to be replaced, which no cache should keep. */
+  get passingContent(): Content {
+    return this.#content ?? decodeNode(this.block, Infinity)
+  }
+
+  /**
+   * Reads one value of a leaf. Reads of the annex are spread over many leaves, so they search the block. The core's
+   * leaves are decoded, because its records are cached by the identity of their bytes.
+   */
+  valueInLeaf(key: string): Uint8Array | undefined {
+    if (this.#content === undefined && key > DIVIDER) return valueInBlock(this.block, key)
+    const { keys, values } = this.content
+    const at = lowerBound(keys, key)
+    return keys[at] === key ? values[at] : undefined
+  }
+
   get cid(): CID {
     return cidOfDigest(this.digest)
   }
@@ -138,7 +158,8 @@ export class TreeNode {
   /** The size of the block, without hashing anything. */
   get byteLength(): number {
     if (this.#hash !== undefined) return this.block.byteLength
-    return lengthOf({ layer: this.layer, ...this.content, links: this.#children.map((child) => child ?? null) })
+    const { keys, values } = this.content
+    return (this.#length ||= lengthOf({ layer: this.layer, keys, values, links: this.#children }))
   }
 
   get block(): Uint8Array {
@@ -147,7 +168,7 @@ export class TreeNode {
 
   /** A hashed node is unlikely to change again, so it is kept as its block from now on. @returns the block */
   settle(): Uint8Array {
-    if (this.#source !== undefined) return this.#source.read(this).block
+    if (this.#source !== undefined) return this.layer === 0 ? this.#source.leaf(this) : this.#source.read(this).block
     if (this.#block !== undefined) return this.#block
     const links = this.children.map((child) => child?.digest ?? null)
     const block = encodeNode({ layer: this.layer, keys: this.keys, values: this.values, links })

@@ -72,61 +72,85 @@ function weightOf({ layer, count }: TreeNode, blockBytes: number, children: read
 }
 
 /** A cache of two generations. When the newer one has filled half of the space, the older one is dropped. */
-class Generations {
+class Generations<T> {
   readonly #maxBytes: number
-  newer = new Map<number, NodeBody>()
-  older = new Map<number, NodeBody>()
+  newer = new Map<number, T>()
+  older = new Map<number, T>()
   #bytes = 0
+  #olderBytes = 0
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
   }
 
+  get bytes(): number {
+    return this.#bytes + this.#olderBytes
+  }
+
   age(): void {
     this.older = this.newer
     this.newer = new Map()
+    this.#olderBytes = this.#bytes
     this.#bytes = 0
   }
 
-  add(node: TreeNode, body: NodeBody): NodeBody {
+  add(id: number, item: T, bytes: number): T {
     if (this.#bytes > this.#maxBytes / 2) this.age()
-    this.newer.set(node.id, body)
-    this.#bytes += weightOf(node, body.block.byteLength, body.children)
-    return body
+    this.newer.set(id, item)
+    this.#bytes += bytes
+    return item
   }
 }
 
-/** Keeps the stored nodes that were used recently. Leaves have their own share, so they cannot push out their parents. */
+/**
+ * Keeps the stored nodes that were used recently. Decoded leaves have their own share, so they cannot push out their
+ * parents. Many more leaves are kept as blocks, which cost the garbage collector little.
+ */
 export class NodeCache implements NodeSource {
   readonly #rows: NodeRows
-  readonly #leaves: Generations
-  readonly #inner: Generations
+  readonly #blocks: Generations<Uint8Array>
+  readonly #leaves: Generations<NodeBody>
+  readonly #inner: Generations<NodeBody>
 
-  constructor(rows: NodeRows, maxBytes: number) {
+  constructor(rows: NodeRows, maxBytes: number, maxBlockBytes = maxBytes * LEAF_SHARE) {
     this.#rows = rows
+    this.#blocks = new Generations(maxBlockBytes)
     this.#leaves = new Generations(maxBytes * LEAF_SHARE)
     this.#inner = new Generations(maxBytes * (1 - LEAF_SHARE))
   }
 
+  /** The memory of the leaves that are kept as blocks. */
+  get blockBytes(): number {
+    return this.#blocks.bytes
+  }
+
   read(node: TreeNode): NodeBody {
     const kept = node.layer === 0 ? this.#leaves : this.#inner
-    return kept.newer.get(node.id) ?? kept.add(node, kept.older.get(node.id) ?? this.#load(node))
+    return kept.newer.get(node.id) ?? keep(kept, node, kept.older.get(node.id) ?? this.#load(node))
+  }
+
+  leaf({ id }: TreeNode): Uint8Array {
+    return this.#blocks.newer.get(id) ?? this.#keepBlock(id, this.#blocks.older.get(id) ?? this.#rows.block(id))
   }
 
   /** Takes over the body of a node whose rows have been written under `id`. */
   adopt(node: TreeNode, id: number): void {
-    const kept = node.layer === 0 ? this.#leaves : this.#inner
-    kept.add(node, node.store(this, id))
+    const body = node.store(this, id)
+    if (node.layer === 0 && body.content === undefined) this.#keepBlock(id, body.block)
+    else keep(node.layer === 0 ? this.#leaves : this.#inner, node, body)
   }
 
   /** Drops the older generation, and begins a new one. */
   age(): void {
-    this.#leaves.age()
-    this.#inner.age()
+    for (const kept of [this.#blocks, this.#leaves, this.#inner]) kept.age()
+  }
+
+  #keepBlock(id: number, block: Uint8Array): Uint8Array {
+    return this.#blocks.add(id, block, block.byteLength + ITEM_BYTES)
   }
 
   #load({ id, layer }: TreeNode): NodeBody {
-    const block = this.#rows.block(id)
+    const block = this.#blocks.newer.get(id) ?? this.#blocks.older.get(id) ?? this.#rows.block(id)
     const content = decodeNode(block, Infinity)
     const children = (layer === 0 ? [] : decodeLinks(this.#rows.links(id))).map(
       (link, at) =>
@@ -135,4 +159,8 @@ export class NodeCache implements NodeSource {
     )
     return { block, children, content: { keys: content.keys, values: content.values } }
   }
+}
+
+function keep(kept: Generations<NodeBody>, node: TreeNode, body: NodeBody): NodeBody {
+  return kept.add(node.id, body, weightOf(node, body.block.byteLength, body.children))
 }

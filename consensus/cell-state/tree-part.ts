@@ -1,10 +1,13 @@
-import { edit, insert } from './tree-edit.ts'
+import { edit } from './tree-edit.ts'
+import { editAll } from './tree-fold.ts'
 import type { TreeNode } from './tree-node.ts'
 import { entriesIn, rankIn, valueIn, type TreeEntry } from './tree-read.ts'
 import { changesFrom, endOfGap, findChange, growthBefore, withChange, type Change, type Recent } from './tree-recent.ts'
 
 /** The memory that a change takes besides its key and its value. */
 const CHANGE_BYTES = 320
+/** One step of a fold takes this many changes, and copies the nodes above them once. */
+const STEP_CHANGES = 64
 
 interface Pending {
   readonly below: Part
@@ -17,7 +20,7 @@ interface Pending {
 /** A fold in progress. All who ask for the part's nodes continue the same fold, so they get the same nodes. */
 interface Fold {
   top: TreeNode | undefined
-  next: Change | undefined
+  next: readonly Change[]
   readonly rest: Iterator<Change, undefined>
 }
 
@@ -73,22 +76,20 @@ export class Part {
     this.#isSealed = true
   }
 
-  /** Folds one change. The order is that of the keys, so each leaf is read once. @returns the tree so far */
+  /** Folds some changes. The order is that of the keys, so each leaf is read once. @returns the tree so far */
   step(): TreeNode | undefined {
     if (this.#pending === undefined) return this.#top
     const { below, recent } = this.#pending
     if (!below.isFolded) return below.step()
     if (this.#fold === undefined) {
       const rest = changesFrom(recent, '')
-      this.#fold = { top: below.top, next: rest.next().value, rest }
+      this.#fold = { top: below.top, next: stepOf(rest), rest }
     }
     const fold = this.#fold
-    const { key, value, isBelow } = fold.next!
-    // A read can fail here, so the change counts as folded only afterwards.
-    if (isBelow) fold.top = edit(fold.top, key, value)
-    else if (value !== undefined) fold.top = insert(fold.top, key, value)
-    fold.next = fold.rest.next().value
-    if (fold.next === undefined) [this.#top, this.#pending, this.#fold] = [fold.top, undefined, undefined]
+    // A read can fail here, so the changes count as folded only afterwards.
+    fold.top = editAll(fold.top, fold.next)
+    fold.next = stepOf(fold.rest)
+    if (fold.next.length === 0) [this.#top, this.#pending, this.#fold] = [fold.top, undefined, undefined]
     return fold.top
   }
 
@@ -118,7 +119,7 @@ export class Part {
     const old = findChange(recent, key)
     const isBelow = old?.isBelow ?? below.get(key) !== undefined
     if (value === undefined && (old === undefined ? !isBelow : old.value === undefined)) return this
-    const change = { key, value, isBelow, rankBelow: old?.rankBelow ?? below.rank(key) }
+    const change = { key, value, isBelow, rankBelow: old?.rankBelow ?? -1 }
     return new Part(undefined, {
       below,
       recent: withChange(recent, change),
@@ -132,6 +133,12 @@ export class Part {
     const pending = this.#pending
     return pending === undefined ? entriesIn(this.#top, prefix, from, hold) : merged(pending, prefix, from, hold)
   }
+}
+
+function stepOf(rest: Iterator<Change, undefined>): Change[] {
+  const changes: Change[] = []
+  for (let change; changes.length < STEP_CHANGES && (change = rest.next().value);) changes.push(change)
+  return changes
 }
 
 function weightOf({ key, value }: Change): number {
@@ -158,7 +165,7 @@ function* merged(
       yield [change.key, change.value]
     } else if (++deletions === 3) {
       // A table that is used as a queue begins with all rows that were deleted since the last fold.
-      const { key } = endOfGap(recent, change)
+      const { key } = endOfGap(recent, change, below)
       older = below.entries(prefix, key, hold)
       newer = changesFrom(recent, key)
       entry = older.next().value

@@ -6,6 +6,7 @@ export type TreeEntry = readonly [key: string, value: Uint8Array]
 
 export function valueIn(node: Maybe, key: string): Uint8Array | undefined {
   while (node !== undefined) {
+    if (node.layer === 0) return node.valueInLeaf(key)
     const { keys, values } = node.content
     const at = lowerBound(keys, key)
     if (keys[at] === key) return values[at]

@@ -5,8 +5,8 @@ export interface Change {
   readonly value: Uint8Array | undefined
   /** Whether the state below the changes has this key. */
   readonly isBelow: boolean
-  /** The number of lesser keys in the state below the changes. */
-  readonly rankBelow: number
+  /** The number of lesser keys in the state below the changes, or -1 until it is needed. */
+  rankBelow: number
 }
 
 /** Changes in the order of their keys, as an AVL tree that is never changed. Its shape is no part of the state. */
@@ -68,11 +68,13 @@ export function growthBefore(node: Maybe, key: string): number {
 }
 
 /** Returns the last change that no present key separates from this one. It finds the end of a run of deletions. */
-export function endOfGap(top: Recent, first: Change): Change {
-  const rank = first.rankBelow + growthBefore(top, first.key)
+export function endOfGap(top: Recent, first: Change, below: { rank(key: string): number }): Change {
+  const rankBelow = (change: Change): number =>
+    change.rankBelow < 0 ? (change.rankBelow = below.rank(change.key)) : change.rankBelow
+  const rank = rankBelow(first) + growthBefore(top, first.key)
   let [last, before] = [first, 0]
   for (let node: Maybe = top; node !== undefined;) {
-    if (node.change.rankBelow + before + growthOf(node.left) > rank) node = node.left
+    if (rankBelow(node.change) + before + growthOf(node.left) > rank) node = node.left
     else {
       last = node.change
       before += node.growth - growthOf(node.right)

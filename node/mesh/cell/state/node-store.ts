@@ -14,10 +14,13 @@ import {
 import { phrase, RESTART } from '../../../../protocols/shared/advice.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
 import { countBuffers } from '../../../base/host/heap.ts'
+import { memoryLimit } from '../../../base/host/memory.ts'
 import type { Database } from '../../../base/storage/database.ts'
 import type { Sublevel, Write } from '../../../base/storage/sublevel.ts'
 
 const CACHE_BYTES = 16_777_216
+/** A busy node keeps up to this much of leaves as blocks, and at most this share of its memory. */
+const LEAF_BLOCKS = { bytes: 100_663_296, share: 1 / 64 }
 /** Writes age the cache this often, because it would otherwise fill with the nodes that they have replaced. */
 const CACHE_AGE_MS = 30_000
 const BATCH_BYTES = 1_048_576
@@ -83,8 +86,9 @@ export class NodeStore {
   readonly #links: Sublevel
   /** Lists the ids of each batch, because a scan of the blocks' keys would read all blocks. */
   readonly #list: Sublevel
-  readonly #cache = new NodeCache(this, CACHE_BYTES)
+  readonly #cache = new NodeCache(this, CACHE_BYTES, Math.min(LEAF_BLOCKS.bytes, LEAF_BLOCKS.share * memoryLimit()))
   #agedAt = performance.now()
+  #aging: NodeJS.Timeout | undefined
   #failure: unknown
 
   /** @throws {CodedError} E_CELL_STATE_CORRUPT, E_STORAGE_CORRUPT */
@@ -111,6 +115,7 @@ export class NodeStore {
   block(id: number): Uint8Array {
     const block = this.#read(this.#blocks, id)
     countBuffers(block.byteLength)
+    this.#ageLater()
     return block
   }
 
@@ -138,10 +143,7 @@ export class NodeStore {
    * @param last - returns rows that are written atomically with the last nodes
    */
   async write(tops: readonly TreeNode[], last?: (refOf: (node: TreeNode) => NodeRef) => Part[]): Promise<void> {
-    if (performance.now() - this.#agedAt > CACHE_AGE_MS) {
-      this.#agedAt = performance.now()
-      this.#cache.age()
-    }
+    this.#ageIfDue()
     const ids = new Map<TreeNode, number>()
     const refOf = (node: TreeNode): NodeRef => ({
       id: ids.get(node) ?? node.id,
@@ -168,6 +170,23 @@ export class NodeStore {
       batch = new NodeBatch(this.nextId)
     }
     await flush(last?.(refOf) ?? [])
+    this.#ageLater()
+  }
+
+  #ageIfDue(): void {
+    if (performance.now() - this.#agedAt < CACHE_AGE_MS) return
+    this.#agedAt = performance.now()
+    this.#cache.age()
+  }
+
+  /** A node gives back the leaves of a burst even if it writes nothing afterwards. */
+  #ageLater(): void {
+    if (this.#aging !== undefined || this.#cache.blockBytes < CACHE_BYTES / 4) return
+    this.#aging = setTimeout(() => {
+      this.#aging = undefined
+      this.#ageIfDue()
+      this.#ageLater()
+    }, CACHE_AGE_MS).unref()
   }
 
   /** Visits all nodes under the roots, some leaves more than once. It reads only rows of links. */

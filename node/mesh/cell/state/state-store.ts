@@ -48,7 +48,7 @@ const MAX_PARTS = 65_536
 const READER_PAUSES_MS = { before: [0, 250, 1500], after: [2000, 10_000, 60_000, 600_000, 3_600_000] }
 const BUILT_AT_ONCE_BYTES = 4_194_304
 /** A fold lets other work run after this much, and stores its nodes when they take this much memory. */
-const FOLD = { ms: 10, changes: 1024, bytes: 3_145_728 }
+const FOLD = { ms: 10, steps: 16, bytes: 3_145_728 }
 
 const bytesOf = (length: number) =>
   z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.byteLength === length)
@@ -166,7 +166,7 @@ export class StateStore {
   async #fold(steps: IteratorObject<TreeNode | undefined>, period?: Period): Promise<void> {
     let [began, count] = [performance.now(), 0]
     for (const top of steps) {
-      if (++count < FOLD.changes && performance.now() - began < FOLD.ms) continue
+      if (++count < FOLD.steps && performance.now() - began < FOLD.ms) continue
       await nextTurn()
       if (unstoredBytes(top) > FOLD.bytes) await this.#inTurn(() => this.#spill(steps, period))
       count = 0
