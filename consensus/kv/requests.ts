@@ -19,7 +19,7 @@ export function parseRequest(value: unknown, { valueBytes }: Limits = LIMITS): z
 export function decodeRequest(body: Uint8Array, limits: Limits): Request | undefined {
   if (body.length > limits.requestBytes) return undefined
   try {
-    const request = parseRequest(decodeBounded('kv request', body), limits).data
+    const request = parseRequest(decodeBounded('kv request', body, true), limits).data
     return limits === LIMITS_V5 && request?.type === 'checkpoint' ? undefined : request
   } catch {
     return undefined

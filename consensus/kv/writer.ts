@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { encode } from '../../protocols/shared/dag-cbor.ts'
+import { encode, encodeShared } from '../../protocols/shared/dag-cbor.ts'
 import { DIVIDER, MAX_VALUE_BYTES as CHUNK_BYTES, noteShared, type Draft } from '../cell-state/index.ts'
 import { bytesOfKey, escapeKey, overlapOf, prefixRange, spanOf, type Span } from './keys.ts'
 import * as limit from './limits.ts'
@@ -70,7 +70,7 @@ export class KeyWriter {
     meta.bytes += growth
     const [create, , version] = before ?? [meta.revision, 0, 0]
     const after: KeyRecord = [create, meta.revision, version + 1, lease, expires, this.#store(position, value)]
-    this.draft.setBytes(this.before.table('k') + escapeKey(key), encode(after))
+    this.draft.setBytes(this.before.table('k') + escapeKey(key), encodeShared(after))
     this.#record(position, key, after, before ?? null)
     if (key.startsWith(SHARED_PREFIX)) {
       const digest = Uint8Array.from(hash('sha256', value, 'buffer'))
@@ -219,7 +219,7 @@ export class KeyWriter {
   /** Adds a change to history, and updates the indexes of leases and TTLs. */
   #record(position: string, key: string, after: KeyRecord | null, before: KeyRecord | null): void {
     const { draft, meta } = this
-    const bytes = encode([bytesOfKey(key), after, before] satisfies HistoryRecord)
+    const bytes = encodeShared([bytesOfKey(key), after, before] satisfies HistoryRecord)
     draft.setBytes(this.before.table('h') + position, bytes)
     meta.events += 1
     meta.eventBytes += weightOf(bytes, before)

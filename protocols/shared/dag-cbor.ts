@@ -11,6 +11,21 @@ export function encode(value: unknown): Uint8Array {
   return write(value, 0) ? buffer.slice(0, at) : dagCbor.encode(value)
 }
 
+/**
+ * Like `encode`, for bytes that are dropped together with their neighbours in time. Small results share one buffer,
+ * because a buffer of its own costs more than the encoding.
+ */
+export function encodeShared(value: unknown): Uint8Array {
+  at = 0
+  if (!write(value, 0)) return dagCbor.encode(value)
+  if (at > SLAB_BYTES / 4) return buffer.slice(0, at)
+  if (slabAt + at > slab.byteLength) [slab, slabAt] = [new ArrayBuffer(SLAB_BYTES), 0]
+  const bytes = new Uint8Array(slab, slabAt, at)
+  bytes.set(buffer.subarray(0, at))
+  slabAt += at
+  return bytes
+}
+
 /** Whether `encode` gives these bytes; none are allocated to find out. */
 export function encodesTo(value: unknown, bytes: Uint8Array): boolean {
   at = 0
@@ -31,6 +46,9 @@ const encoder = new TextEncoder()
 let buffer = new Uint8Array(4096)
 let view = new DataView(buffer.buffer)
 let at = 0
+const SLAB_BYTES = 8192
+let slab = new ArrayBuffer(0)
+let slabAt = 0
 
 /** @returns whether the value could be written; if not, the partial output must be discarded */
 function write(value: unknown, depth: number): boolean {

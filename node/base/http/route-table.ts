@@ -23,6 +23,9 @@ export interface RouteGroup {
 export class RouteTable {
   readonly #routes: Route[] = []
   readonly #handlers = new Map<Route, Handler>()
+  readonly #declaredPaths = new Set<string>()
+  /** Declared paths that no pending group has. They spare each request a look at all groups. */
+  readonly #loadedPaths = new Set<string>()
   #pending: readonly RouteGroup[]
   #router: Router
 
@@ -44,7 +47,10 @@ export class RouteTable {
   }
 
   isPending(path: string): boolean {
-    return this.#pending.some((group) => group.has(path))
+    if (this.#loadedPaths.has(path)) return false
+    if (this.#pending.some((group) => group.has(path))) return true
+    if (this.#declaredPaths.has(path)) this.#loadedPaths.add(path)
+    return false
   }
 
   /** Whether a pending group would start a feature. Only such a group may have a route that upgrades its connection. */
@@ -72,6 +78,7 @@ export class RouteTable {
 
   #add(routes: readonly Route[], handlers: readonly Handler[]): Router {
     this.#routes.push(...routes)
+    for (const { path } of routes) this.#declaredPaths.add(path)
     for (const handler of handlers) this.#handlers.set(handler.route, handler)
     return new Router(this.#routes)
   }

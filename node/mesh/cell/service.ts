@@ -4,7 +4,7 @@ import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { Cell, EngineRefusal, type DesiredMember, type EngineStatus } from '../../../consensus/raft/index.ts'
 import type { MeshState } from '../../../consensus/chain/types.ts'
-import { FOUNDER_RAFT_ID } from '../../../consensus/cell-state/index.ts'
+import { DIVIDER, FOUNDER_RAFT_ID } from '../../../consensus/cell-state/index.ts'
 import { adviceOf, hintOf, kairos } from '../../../protocols/shared/advice.ts'
 import type { RaftTransport } from '../../../protocols/raft/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
@@ -435,9 +435,10 @@ export class NodeCell implements CellService {
   }
 
   #changed(changes: Changes): void {
-    const keys = [...changes.keys()]
+    const all = [...changes.keys()]
+    const keys = all.filter((key) => !key.startsWith(DIVIDER))
     this.roster.changed(keys, this.#connected)
-    this.state.tell(keys)
+    this.state.tell(keys, all)
     if (keys.some((key) => /^(member|raft|sleeper|meta\/configuration)/.test(key))) this.#membersChanged()
   }
 

@@ -153,9 +153,10 @@ export interface CellState {
    * Calls the listener with the changed keys after each turn.
    *
    * @param onReplaced - called when a snapshot is installed; any key may have changed, and none is reported
+   * @param hearsAnnex - whether the listener also gets the rows of the users' keys, of which a turn may change thousands
    * @returns a function that unsubscribes
    */
-  subscribe(listener: (keys: readonly string[]) => void, onReplaced: () => void): () => void
+  subscribe(listener: (keys: readonly string[]) => void, onReplaced: () => void, hearsAnnex?: boolean): () => void
 }
 
 /** Adds the state that the cell last attested to the chain, if this process has applied that entry. */

@@ -1,6 +1,6 @@
 import * as kv from '../../../../consensus/kv/index.ts'
 import { kairos, type Advice } from '../../../../protocols/shared/advice.ts'
-import { encode } from '../../../../protocols/shared/dag-cbor.ts'
+import { encodeShared } from '../../../../protocols/shared/dag-cbor.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { ERRORS, HINTS } from './errors.ts'
@@ -43,7 +43,7 @@ export function checkRequest(request: kv.Request): void {
 }
 
 export function encodeRequest(request: object): Uint8Array {
-  const body = encode(defined(request))
+  const body = encodeShared(defined(request))
   checkSize('request', body, kv.MAX_REQUEST_BYTES)
   return body
 }

@@ -69,7 +69,7 @@ export class LocalStore implements Store {
       this.hub.advance(names === undefined)
       this.disk.noteSize?.()
     }
-    this.#unsubscribe = this.#cell.subscribe(changed, changed)
+    this.#unsubscribe = this.#cell.subscribe(changed, changed, true)
     changed()
   }
 

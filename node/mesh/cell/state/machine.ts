@@ -11,6 +11,7 @@ import {
   applyEntries,
   configurationOf,
   decidesAccess,
+  DIVIDER,
   get,
   initialState,
   isAtUnfoldedMark,
@@ -134,7 +135,7 @@ export class CellMachine implements StateMachine {
       this.#store.throwIfFailed()
       if (batch.halt !== undefined) throw await this.#halted(batch, batch.halt, slice[batch.applied.length]!)
       if (batch.applied.length > 0) await this.#take(batch)
-      if (batch.changes.keys().some(decidesAccess)) await storeCommit?.()
+      if (batch.changes.keys().some((key) => !key.startsWith(DIVIDER) && decidesAccess(key))) await storeCommit?.()
       applied.push(...batch.applied)
       if (batch.awaits === 'core') await this.#store.foldCore(this.#state.tree)
       if (batch.awaits === 'marks') await this.#marking

@@ -85,14 +85,14 @@ export class StateView implements CellState {
     await this.#init.running().commands.requireKnown(type)
   }
 
-  subscribe(onChanged: Listener['onChanged'], onReplaced: () => void): () => void {
-    const listener = { onChanged, onReplaced }
+  subscribe(onChanged: Listener['onChanged'], onReplaced: () => void, hearsAnnex = false): () => void {
+    const listener = { onChanged, onReplaced, hearsAnnex }
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  tell(keys: readonly string[]): void {
-    for (const { onChanged } of this.#listeners) onChanged(keys)
+  tell(core: readonly string[], all: readonly string[]): void {
+    for (const { onChanged, hearsAnnex } of this.#listeners) onChanged(hearsAnnex ? all : core)
   }
 
   tellReplaced(): void {
@@ -103,4 +103,5 @@ export class StateView implements CellState {
 interface Listener {
   onChanged: (keys: readonly string[]) => void
   onReplaced: () => void
+  hearsAnnex: boolean
 }

@@ -329,7 +329,7 @@ describe('cell: folding recent values into the stored state', () => {
     await watched
     await member.stop()
     expect([machine.markedIndex, member.attested, isBusy(machine.tree)]).to.deep.equal([4096, [attested], false])
-    // A fold pauses after 40 steps of this clock, and a step counts once for each part that it passes.
-    expect(most).to.be.within(1, 200)
+    // A fold pauses after 16 steps, and a step counts once for each part that it passes. The last fold alone has 47.
+    expect(most).to.be.within(1, 40)
   })
 })
