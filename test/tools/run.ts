@@ -104,6 +104,8 @@ for (const some of [withMode('shared').filter(isQuick), withMode('shared').filte
 // Mocha takes only one selection of tests, so the stories stay together if the user has given one.
 const selects = flags.some((flag) => /^(?:-[gf]|--f?grep)/.test(flag))
 const separate = withMode('separate', 'simulated').flatMap((file) => (selects ? [file] : dealOut(file)))
+// Single stories are short, so they fill the end of the run.
+separate.sort((a, b) => Number(a.endsWith('.story')) - Number(b.endsWith('.story')))
 await runInPool(separate.filter((dealt) => !passed.includes(dealt)).values(), JOBS, runOne)
 await runTogether(withMode('serial'), [])
 

@@ -1,6 +1,7 @@
 /** These files take longest. They start first, so that a run does not end with one of them alone. */
 const SLOWEST = [
   'integration/app/verbs',
+  'integration/ops/restore-every-feature',
   'faults/extras/update',
   'searches/extras/folders-verbs',
   'long/extras/update-neighbours',
@@ -8,11 +9,9 @@ const SLOWEST = [
   'faults/extras/update-released',
   'integration/ops/backup',
   'faults/cell',
+  'integration/files/disks',
   'integration/mesh/recovery-page',
-  'world/stories',
-  'long/world-stories',
   'searches/world-seeds',
-  'long/world-mutants',
   'long/lifetime',
   'searches/damage',
   'searches/pins',
