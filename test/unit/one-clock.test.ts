@@ -18,7 +18,6 @@ const OUTSIDE_A_NODE = [
   'node/base/cli/time-argument.ts',
   'node/extras/state/kv/transfer/copy.ts',
   'node/extras/state/kv/transfer/types.ts',
-  'node/extras/ops/maintenance/api-source.ts',
   'node/ops/recover/new-key.ts',
   'node/ops/status/doctor/bundle.ts',
   'protocols/admission/genesis.ts',
