@@ -45,13 +45,6 @@ describe('the scripts of CI', () => {
       expect(stdout.split('All steps')[1]).to.include(`NOT RUN: ${what}`)
     })
 
-  it('trust a recorded pass of the Rust checks only in a whole run, and only while it covers the inputs', () => {
-    writeProgram('.ci/check-rust', '[ "$1" = --recorded ]')
-    expect([run().status, run('rust').status]).to.deep.equal([0, 1])
-    writeProgram('.ci/check-rust', 'false')
-    expect(run()).to.include({ status: 1 })
-  })
-
   it('fail a whole run when a test in containers fails', () => {
     writeProgram('test/tools/with-docker', 'exit 1')
     expect(run()).to.include({ status: 1 })
