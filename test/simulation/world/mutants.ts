@@ -17,7 +17,9 @@ export const MUTANTS: Record<string, Mutant> = {
     check: /a revoked key is admitted/,
   },
   'a-cid-gives-access': {
-    changes: [['node/files/shared-content/access.ts', 'if (reader === undefined) return false', 'return true']],
+    changes: [
+      ['node/files/shared-content/access.ts', /if \(reader === undefined \|\| .*\) return false/, 'return true'],
+    ],
     check: /private content leaves its cell/,
   },
   'keeper-is-not-awaited': {
