@@ -1,5 +1,5 @@
 /** Finds recovery keys in whatever a shell, an editor or a password manager has made of them. */
-import { kairos } from '../../../protocols/shared/advice.ts'
+import { elsewhere, quoted, suggest } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { identityIn, type Identity } from './age-keys.ts'
 
@@ -31,6 +31,6 @@ export function findKeys(text: string, source = 'the key'): Identity[] {
   if (keys.length > 0) return keys
   const problem = candidates.length > 0 ? 'is incomplete or has a typing mistake' : 'holds no recovery key'
   throw new CodedError('E_FOLDER_KEY', `${source} ${letters[1] === '' ? 'is empty' : problem}`, {
-    hint: `a recovery key has 74 characters and begins with AGE-SECRET-KEY-1; if it is lost, run ${kairos('folder key add', '"')} on a device that owns the folder`,
+    hint: suggest`a recovery key has 74 characters and begins with AGE-SECRET-KEY-1; if it is lost, run ${quoted(elsewhere('folder key add'), '"')} on a device that owns the folder`,
   })
 }

@@ -144,7 +144,7 @@ function ownCopyPlan(facts: RunningFacts, request: Request): Plan | undefined {
       steps: [...(isPast ? [REFETCH] : []), { kind: 'follow', checkpoint, text }],
       losses: isPast ? ['The epochs that this node has on the old chain since the halt.'] : [],
       advice: [
-        `If the recovery has removed this operator, the others can add it with ${kairos('validator move operator')}.`,
+        suggest`If the recovery has removed this operator, the others can add it with ${elsewhere('validator move', ['operator'], { on: 'cells' })}.`,
       ],
     })
   }

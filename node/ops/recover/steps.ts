@@ -1,7 +1,7 @@
 // Carries out the steps of a plan with the operations that the single commands use.
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { FROM_BACKUP, hintOf, kairos, phrase, suggest, type ActionTerms } from '../../../protocols/shared/advice.ts'
+import { elsewhere, FROM_BACKUP, hintOf, phrase, suggest, type ActionTerms } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { sleep } from '../../../protocols/shared/pause.ts'
 import { createClient } from '../../base/cli/client.ts'
@@ -225,7 +225,7 @@ async function rejoin(
     {
       hint: isUnreadable
         ? suggest`the state of the cell is unreadable here. Start ${others}. If no member has the state, ${backup}`
-        : suggest`start ${others}. A member that was restored from a backup refuses this node until you run ${kairos('share confirm')} there. If all voters are lost, name them with --lost, ${phrase('continue from this node with --keep and its name', keep({ if: 'last' }))}, or ${backup}`,
+        : suggest`start ${others}. A member that was restored from a backup refuses this node until you run ${elsewhere('share confirm')} there. If all voters are lost, name them with --lost, ${phrase('continue from this node with --keep and its name', keep({ if: 'last' }))}, or ${backup}`,
     },
   )
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { parseDocument, visit } from 'yaml'
-import { kairos } from '../../../../protocols/shared/advice.ts'
+import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError, messageOf } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { createClient } from '../../../base/cli/client.ts'
@@ -93,7 +93,7 @@ function addPropose(learn: Command, io: Io): void {
         )
       advise(
         io,
-        `The plan starts when all operators, you included, have run ${kairos(`learn join ${plan.cid} --data NAME`)}.`,
+        suggest`The plan starts when all operators, you included, have run ${elsewhere('learn join', [plan.cid, '--data', 'NAME'], { on: 'cells' })}.`,
       )
     })
   examples(command, 'kairos learn propose plan.yaml --with beta,gamma,delta')
