@@ -26,7 +26,7 @@ describe('the commands of a mesh with all four roles', function () {
 
   it('mention the snapshots that they leave out, and list those with their authors and notes', async () => {
     await mesh.succeeds('desk', 'memory', 'snapshot', '--note', 'before the new meter')
-    expect((await mesh.kairos('desk', 'pin', 'ls')).stderr).to.include('`kairos memory ls` lists')
+    expect((await mesh.kairos('desk', 'pin', 'ls')).stderr).to.match(/`kairos --path \S+ memory ls` lists/)
     await eventually('it is counted', async () => /and \d+ of memory/.test(await mesh.did('desk', 'status')))
     expect(await mesh.did('desk', 'memory', 'ls')).to.match(/desk +before the new meter/)
   })

@@ -83,7 +83,7 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok
     const query = queryInstead(io, codeOf(error))
     if (query !== undefined) {
-      io.note(printable(`${messageOf(error)}, so this is its answer to ${kairos(`query ${query[1]}`)}.`))
+      advise(io, printable(`${messageOf(error)}, so this is its answer to ${kairos(`query ${query[1]}`)}.`))
       return await runCommand(query, streams, signal)
     }
     const verb = verbIn(program, words)

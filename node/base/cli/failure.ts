@@ -64,8 +64,10 @@ function describe(io: Io, error: unknown): string {
   const { code, message, hint, actions = [] } = errorBody(error).error
   const why = error instanceof Error && error.cause instanceof Error ? causes(error.cause, message) : ''
   // Some errors say in their one sentence what to do: once is enough.
+  // Under `--peer` the other node gives the hints, unless it cannot be reached.
+  const giver = code === 'E_PEER_UNREACHABLE' ? { flags: io.flags, env: io.env } : io
   const next =
-    hint === undefined || message.includes(hint) ? '' : `  ${printable(forThisNode(io, { text: hint, actions }))}\n`
+    hint === undefined || message.includes(hint) ? '' : `  ${printable(forThisNode(giver, { text: hint, actions }))}\n`
   // A configuration and the file of a glyph have their faults on a line each. Elsewhere a line break may come from a peer.
   const lines = /^E_(CONFIG|GLYPH_FILE)/.test(code) ? message.split('\n') : [message]
   return `${styled(colours(io, io.stderr), 'red', 'error')} ${code}: ${lines.map(printable).join('\n  ')}${why}\n${next}`

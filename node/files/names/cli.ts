@@ -200,7 +200,8 @@ function registerLs(name: Command, io: Io): void {
             if (page.silent && !io.flags.json)
               io.note(`what ${page.silent.join(', ')} may share is missing, because no answer came`)
             if (page.partial && !io.flags.json)
-              io.note(
+              advise(
+                io,
                 `only the first names of ${page.partial.join(', ')} are listed; ${kairos(`name ls ${page.partial[0]}/START`)} lists others`,
               )
             return page

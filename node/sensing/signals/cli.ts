@@ -2,7 +2,7 @@ import { InvalidArgumentError, Option, type Command } from 'commander'
 import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { createClient } from '../../base/cli/client.ts'
-import type { Io } from '../../base/cli/io.ts'
+import { advise, type Io } from '../../base/cli/io.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import {
   countArgument,
@@ -332,11 +332,12 @@ async function add(io: Io, name: string, flags: AddFlags): Promise<void> {
     return url === null ? head : head + access()
   })
   if (url !== null)
-    io.note(
+    advise(
+      io,
       `Send line protocol with "Authorization: Token TOKEN", or give it to ${kairos('signal feed')}. The token is shown only once.`,
     )
-  else if (flags.oscillator) io.note(`${kairos(`signal watch ${name} --beats`)} shows its lock and its beats.`)
-  else if (flags.series) io.note(`${kairos(`signal series ${name}`)} lists the series that have arrived.`)
+  else if (flags.oscillator) advise(io, `${kairos(`signal watch ${name} --beats`)} shows its lock and its beats.`)
+  else if (flags.series) advise(io, `${kairos(`signal series ${name}`)} lists the series that have arrived.`)
   else io.note(`\`${showCommand(name)}\` shows whether readings arrive.`)
   noteShare(io, name, flags)
   if (keep !== undefined) io.note(keepText(keep, flags))

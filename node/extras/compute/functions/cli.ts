@@ -3,7 +3,7 @@ import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { sleep } from '../../../../protocols/shared/pause.ts'
 import { createClient } from '../../../base/cli/client.ts'
-import type { Io } from '../../../base/cli/io.ts'
+import { advise, type Io } from '../../../base/cli/io.ts'
 import {
   countArgument,
   durationArgument,
@@ -171,7 +171,7 @@ function registerDeploy(parent: Command, io: Io): void {
           ...(allow !== undefined && { allow: allow || [] }),
         })
         await io.document(version, () => publishedText(version))
-        io.note(`${kairos(`function url ${name}`)} prints its address`)
+        advise(io, `${kairos(`function url ${name}`)} prints its address`)
       },
     )
   examples(

@@ -1,7 +1,7 @@
 // What `add`, `pin rm` and the verbs of names say about versions.
 import { InvalidArgumentError } from 'commander'
 import { command, kairos, suggest } from '../../../../protocols/shared/advice.ts'
-import { advise, type Io } from '../../../base/cli/io.ts'
+import { advise, forThisNode, type Io } from '../../../base/cli/io.ts'
 import { counted, printable, someOf } from '../../../base/cli/text.ts'
 import { parseKeep } from '../keep.ts'
 import { nameWord } from '../plain-name.ts'
@@ -45,7 +45,7 @@ export function tellSurprises(
   if (setName !== undefined && (left === 'set' || setName !== name))
     warn(
       io,
-      `${setName} was not moved, because it is set, shared or published. Its readers still get the earlier version. To move it, run ${kairos(`name set ${setName} ${cid}`)}.`,
+      `${setName} was not moved, because it is set, shared or published. Its readers still get the earlier version. To move it, run ${forThisNode(io, kairos(`name set ${setName} ${cid}`))}.`,
     )
   if (cameFrom !== undefined)
     warn(

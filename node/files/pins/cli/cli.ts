@@ -357,7 +357,7 @@ function registerLs(pin: Command, io: Io): void {
       text: (pins, isFirst) => textOf(io, pins, () => pinsText(pins, isFirst, widthOf(io))),
     })
     if (hidden > 0 && !io.flags.json)
-      io.note(`${kairos('memory ls')} lists ${counted(hidden, 'more pin')}, of snapshots and journals.`)
+      advise(io, `${kairos('memory ls')} lists ${counted(hidden, 'more pin')}, of snapshots and journals.`)
     if (role === 'light' && !flags.local && !io.flags.json && !io.flags.quiet) await showOwnPins(io, client, flags)
   })
   examples(

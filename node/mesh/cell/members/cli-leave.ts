@@ -5,7 +5,7 @@ import { leaveAsOperator, leaveCell } from '../routes.ts'
 import { awaitStop } from '../../../base/cli/await-stop.ts'
 import { createClient, type Client } from '../../../base/cli/client.ts'
 import { confirm } from '../../../base/cli/confirm.ts'
-import type { Io } from '../../../base/cli/io.ts'
+import { advise, type Io } from '../../../base/cli/io.ts'
 import { askRole } from '../../../base/cli/own-view.ts'
 import { showId } from '../../../base/http/identity-routes.ts'
 import { examples, limitArgument, type Register } from '../../../base/cli/program.ts'
@@ -56,7 +56,8 @@ async function leaveMesh(io: Io, { yes }: Flags): Promise<void> {
       const who = `the other operators${row.needsOwnVotes ? ' and the other validators of this cell' : ''}`
       // The command cannot end without this line, so --quiet does not hide it.
       io.stderr.write(`waiting until ${who} have run ${kairos(`validator vote ${row.motion.slice(0, 12)}`)}\n`)
-      io.note(
+      advise(
+        io,
         `After Ctrl-C the motion stays open, and this command resumes. ${kairos('validator withdraw')} takes it back.`,
       )
     }

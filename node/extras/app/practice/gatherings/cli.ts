@@ -1,6 +1,7 @@
 import { InvalidArgumentError } from 'commander'
 import { kairos } from '../../../../../protocols/shared/advice.ts'
 import { narrowTable } from '../../../../base/cli/narrow.ts'
+import { advise } from '../../../../base/cli/io.ts'
 import { durationArgument, type Register } from '../../../../base/cli/program.ts'
 import { routeVerb } from '../../../../base/cli/route-verb.ts'
 import { humanDuration, printable } from '../../../../base/cli/text.ts'
@@ -25,7 +26,7 @@ export const register: Register = (practice, io) => {
     examples: ['kairos practice gather resonance --at 21:30 --for 10m'],
     meant: async (given, client) => ({ ...given, glyph: await glyphMeant(client, given.glyph) }),
     text: (one) => (io.flags.quiet ? one.id : `announced ${described(one)}`),
-    after: () => io.note(`The Practice room of each page counts down to it; ${kairos('ui')} opens the page.`),
+    after: () => advise(io, `The Practice room of each page counts down to it; ${kairos('ui')} opens the page.`),
   })
   routeVerb(practice, io, listGatherings, {
     description: 'list the gatherings of the mesh',
