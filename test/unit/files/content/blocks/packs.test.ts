@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, fstatSync, statSync } from 'node:fs'
 import { cp, mkdtemp, open, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -72,6 +72,18 @@ describe('small blocks', () => {
     const handle = await open(import.meta.filename)
     await handle.close()
     return mock.method(Object.getPrototypeOf(handle), method).mock
+  }
+  /** Replaces the next call for the first pack. Other files, such as a database's mark, are written at any moment. */
+  async function onceOnPack(method: string, replacement: (bytes: Buffer) => Promise<never>): Promise<void> {
+    const handle = await open(import.meta.filename)
+    await handle.close()
+    const prototype = Object.getPrototypeOf(handle)
+    const [original, { ino }] = [prototype[method], statSync(firstPack())]
+    const spy = mock.method(prototype, method, function (...args) {
+      if (this.fd < 0 || fstatSync(this.fd).ino !== ino) return original.apply(this, args)
+      spy.mock.restore()
+      return replacement(args[0])
+    })
   }
 
   beforeEach(async () => {
@@ -242,7 +254,7 @@ describe('small blocks', () => {
 
     it('go on after a write that filled the disk, and erase what it left', async () => {
       const [blocks, refused] = [await add(3), await randomBlocks(1, SMALL)]
-      ;(await spyOnFiles('write')).mockImplementationOnce(async (bytes: Buffer) => {
+      await onceOnPack('write', async (bytes: Buffer) => {
         await writeFile(firstPack(), bytes.subarray(0, 500), { flag: 'a' })
         throw Object.assign(new Error('full'), { code: 'ENOSPC' })
       })
@@ -256,7 +268,7 @@ describe('small blocks', () => {
 
     it('are not acknowledged after a failed sync, nor taken from the cache by the next start', async () => {
       const blocks = await add(3)
-      ;(await spyOnFiles('datasync')).mockImplementationOnce(() => Promise.reject(new Error('EIO')))
+      await onceOnPack('datasync', () => Promise.reject(new Error('EIO')))
       for (const write of [() => add(1), () => add(1), () => sweep([])])
         expect(await codeThrown(write)).to.equal('E_STORAGE_SYNC')
       await restart()
