@@ -2,7 +2,8 @@
 // proposals are lost, delayed past their timeout or refused, and members are cut off, killed and replaced as owners.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { applyEntry, CORE_COMMANDS, createCommandTable, initialState } from '../../consensus/cell-state/index.ts'
-import { Batcher } from '../../node/extras/compute/agents/steps/batcher.ts'
+import { BATCH } from '../../node/extras/compute/agents/limits.ts'
+import { Batcher } from '../../node/mesh/cell/batcher.ts'
 import { COMMANDS } from '../../node/extras/compute/agents/commands.ts'
 import { Host } from '../../node/extras/compute/agents/host.ts'
 import { NOTHING } from '../../node/extras/compute/agents/outcome.ts'
@@ -165,7 +166,7 @@ export class AgentSimulation {
         cell: member,
         barrier,
         vault: this.#vault,
-        steps: new Batcher((items) => this.#propose(member, 'agent-steps-large', items)),
+        steps: new Batcher((items) => this.#propose(member, 'agent-steps-large', items), BATCH),
         engine: { run, discard() {}, isAwake: () => true },
         clock: { now: () => this.time, after: (ms, task) => this.#after(ms, task) },
         count() {},

@@ -1,8 +1,7 @@
-import type { AttestingState } from '../../../mesh/cell/index.ts'
+import type { AttestingState, Batcher } from '../../../mesh/cell/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import type { Gate } from '../../sensing/gates/index.ts'
 import type { Tokens } from '../../state/tokens/index.ts'
-import type { Batcher } from './steps/batcher.ts'
 import type { Router } from './router.ts'
 import type { Letter } from './steps/step-commands.ts'
 import type { Store } from './store.ts'
@@ -18,7 +17,7 @@ export interface Context {
   store: Store
   router: Router
   supervisor: Supervisor
-  letters: Batcher<Letter>
+  letters: Batcher<Letter, string>
   /** The methods of the scripts that were checked last, by CID. */
   methods: Map<string, string[]>
 }

@@ -79,11 +79,9 @@ async function send(context: Context, params: ParamsOf<typeof route.sendToAgent>
     throw new CodedError('E_CELL_BUSY', 'too many messages are waiting; this one was not stored')
   const message = vault.seal(JSON.stringify({ method, arg, from: caller.name }))
   const item = { agent: name, message, hash: id === undefined ? null : vault.hash(`${name}/${id}`), sentAt }
-  const verdict = await new Promise<string | Error | undefined>((settle) => {
-    const size = { bytes: message.length + 160, keys: partsIn(message.length) + (id === undefined ? 1 : 2) }
-    context.letters.add({ item, ...size, isWanted: () => !signal.aborted, settle })
-  })
-  if (typeof verdict !== 'string') throw verdict ?? signal.reason
+  const size = { bytes: message.length + 160, keys: partsIn(message.length) + (id === undefined ? 1 : 2) }
+  const verdict = await context.letters.propose({ item, ...size, isWanted: () => !signal.aborted })
+  if (verdict === undefined) throw signal.reason
   requireStored(name, verdict)
   const record = agentRecords.get(context.cell.tree, name)
   const { tree } = context.cell

@@ -26,7 +26,7 @@ export const STEP_CPU_MS = 1000
 export const STEP_MEMORY_BYTES = 33_554_432
 /** The steps or messages in one command. */
 export const MAX_BATCH = 256
-export const MAX_BATCH_BYTES = 64_000
+export const BATCH = { items: MAX_BATCH, bytes: 64_000 }
 /** The messages that wait in a node's memory for the cell, or the questions that wait for one agent. */
 export const MAX_WAITING_BYTES = 33_554_432
 /** The cell remembers the id of a message for this long. */

@@ -1,6 +1,6 @@
 import type { Tree } from '../../../../consensus/cell-state/index.ts'
 import type { Script } from '../sandbox/index.ts'
-import type { Batcher } from './steps/batcher.ts'
+import type { Batcher } from '../../../mesh/cell/index.ts'
 import type { Engine } from './engine.ts'
 import type { SkillCall } from './outcome.ts'
 import type { Step } from './steps/step-commands.ts'
@@ -21,7 +21,7 @@ export interface Ports {
   cell: { readonly tree: Tree }
   /** Resolves when the tree includes everything that was committed before the call. */
   barrier(): Promise<void>
-  steps: Batcher<Step>
+  steps: Batcher<Step, string>
   vault: Vault
   engine: Pick<Engine, 'run' | 'discard' | 'isAwake'>
   script(code: string): Script

@@ -3,7 +3,7 @@ import { kairos } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { RunningFeature } from '../../../base/host/feature.ts'
 import { bad, good, warning, type Finding } from '../../../base/host/findings.ts'
-import { secretsOf } from '../../../mesh/cell/index.ts'
+import { Batcher, secretsOf } from '../../../mesh/cell/index.ts'
 import type { NodeContext } from '../../../base/host/node-context.ts'
 import { servePeer } from '../../../base/http/peer-route.ts'
 import type { Handler } from '../../../base/http/serve.ts'
@@ -12,7 +12,8 @@ import { parseRights, type Right } from '../../../base/http/right-list.ts'
 import { tokens as tokensFeature } from '../../state/tokens/index.ts'
 import { Gate } from '../../sensing/gates/index.ts'
 import { ticker } from '../../../base/host/task.ts'
-import { Batcher, sharedBarrier } from './steps/batcher.ts'
+import { BATCH } from './limits.ts'
+import { sharedBarrier } from './shared-barrier.ts'
 import { agentSendLarge, agentStepsLarge } from './steps/step-commands.ts'
 import { answerBatch, answerCall, type Call } from './calls.ts'
 import { collectiveHandlers } from './collectives.ts'
@@ -51,7 +52,7 @@ export async function create(node: NodeContext): Promise<RunningFeature> {
   const answer = (call: Call) => answerCall({ isEnabled: enabled, host: hosting.open, barrier, store, engine }, call)
   const router = new Router(node, barrier, answer)
   const supervisor = new Supervisor(node, cell, router, enabled)
-  const letters: Context['letters'] = new Batcher((items) => execute(cell, agentSendLarge, { items }))
+  const letters: Context['letters'] = new Batcher((items) => execute(cell, agentSendLarge, { items }), BATCH)
   const context: Context = { node, cell, tokens, gate, barrier, store, router, supervisor, letters, methods: new Map() }
   const hosting = createHosting(context, engine)
   const dispatcher = new Dispatcher(cell)
@@ -139,7 +140,7 @@ function createHosting({ node, cell, tokens, gate, barrier, store }: Context, en
       barrier,
       vault,
       engine,
-      steps: new Batcher((items) => execute(cell, agentStepsLarge, { items })),
+      steps: new Batcher((items) => execute(cell, agentStepsLarge, { items }), BATCH),
       script: (code) => store.script(vault, code),
       clock: { now: node.clock.now, after },
       isGateOpen: (signal, agent) => gate.check(signal, `the agent ${agent.split('.')[0]}`) === undefined,

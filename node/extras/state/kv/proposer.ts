@@ -4,7 +4,7 @@ import * as kv from '../../../../consensus/kv/index.ts'
 import { CodedError, codeOf } from '../../../../protocols/shared/errors.ts'
 import { asPreparation } from '../../../base/http/call-changes.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
-import type { CellState } from '../../../mesh/cell/index.ts'
+import { Batcher, type CellState } from '../../../mesh/cell/index.ts'
 import { encodeRequest, kvError } from './check.ts'
 import { ERRORS } from './errors.ts'
 
@@ -14,19 +14,12 @@ const MAX_IN_FLIGHT = 128
 const MAX_LARGE = 2
 const MAX_WAIT_MS = 10_000
 const MAX_PENDING = 4096 + MAX_IN_FLIGHT
-/**
- * Each command costs every member a sync and several messages, so requests gather while one is under way. They do not
- * wait out a long round trip: they wait a millisecond for each request of the last command, within these bounds.
- */
-const GATHER_MS = { least: 10, most: 40 }
-/** A command is proposed when it has this size. With one more request it still fits into 256 KiB. */
-const BATCH_BYTES = 131_072
+/** Requests do not wait out a long round trip: they wait a millisecond for each request of the last command. */
+const gatherMs = (lastItems: number): number => Math.min(40, Math.max(10, lastItems))
+/** A command must fit into 256 KiB. */
+const BATCH = { items: kv.MAX_BATCH, bytes: 196_608, gatherMs }
 /** What a request takes in a command beside its body and its subject. */
 const WRITE_BYTES = 64
-
-interface Pending extends PromiseWithResolvers<kv.Answer> {
-  readonly write: kv.Write
-}
 
 /** Runs a task in a free slot, unless too many tasks wait or this one has waited too long. */
 async function inSlot<T>(slots: Semaphore, maxWaiting: number, task: () => Promise<T>): Promise<T> {
@@ -49,12 +42,8 @@ export class Proposer {
   readonly #salt = randomBytes(6).toString('base64url')
   readonly #commands = new Semaphore(MAX_IN_FLIGHT)
   readonly #large = new Semaphore(MAX_LARGE)
-  #gathered: Pending[] = []
-  #gatheredBytes = 0
+  readonly #batcher = new Batcher((writes: kv.Write[]) => this.#proposeAll(writes), BATCH)
   #pending = 0
-  #batches = 0
-  #gatherMs = GATHER_MS.least
-  #timer: NodeJS.Timeout | undefined
 
   constructor(cell: Pick<CellState, 'submit'>, now: () => number, quotaBytes: number) {
     this.#cell = cell
@@ -78,51 +67,23 @@ export class Proposer {
     await this.#submit(requestOf(kv.kvDiscard, { from }))
   }
 
-  #gather(write: kv.Write): Promise<kv.Answer> {
-    if (this.#pending >= MAX_PENDING) return Promise.reject(busy())
-    const pending = { write, ...Promise.withResolvers<kv.Answer>() }
-    this.#add(pending)
-    return pending.promise
-  }
-
-  #add(pending: Pending): void {
-    const { body, subject = '' } = pending.write
+  async #gather(item: kv.Write): Promise<kv.Answer> {
+    if (this.#pending >= MAX_PENDING) throw busy()
+    const bytes = WRITE_BYTES + item.body.length + 3 * (item.subject?.length ?? 0)
+    let outcome: kv.Outcome | undefined
     this.#pending += 1
-    this.#gatheredBytes += WRITE_BYTES + body.length + 3 * subject.length
-    const count = this.#gathered.push(pending)
-    if (count === kv.MAX_BATCH || this.#gatheredBytes >= BATCH_BYTES) this.#flush()
-    else if (count === 1 && this.#batches === 0) setImmediate(this.#flush)
-    else if (count === 1) this.#timer = setTimeout(this.#flush, this.#gatherMs)
-  }
-
-  readonly #flush = (): void => {
-    const batch = this.#gathered
-    clearTimeout(this.#timer)
-    if (batch.length === 0) return
-    this.#gathered = []
-    this.#gatheredBytes = 0
-    this.#batches += 1
-    this.#gatherMs = Math.min(GATHER_MS.most, Math.max(GATHER_MS.least, batch.length))
-    void this.#proposeBatch(batch).then(() => {
-      this.#pending -= batch.length
-      if (--this.#batches === 0 && this.#gathered.length > 0) setImmediate(this.#flush)
-    })
-  }
-
-  /** Settles every request of the batch or gathers it again, and never rejects. */
-  async #proposeBatch(batch: readonly Pending[]): Promise<void> {
     try {
-      const fields = { salt: this.#salt, quota: this.quotaBytes, writes: batch.map(({ write }) => write) }
-      const outcomes = await this.#answerTo<kv.Outcome[]>(requestOf(kv.kvBatch, fields))
-      for (const [at, pending] of batch.entries()) {
-        const outcome = outcomes[at]
-        if (outcome === undefined) this.#add(pending)
-        else if (typeof outcome === 'string') pending.reject(refusalOf(outcome))
-        else pending.resolve(outcome)
-      }
-    } catch (error) {
-      for (const { reject } of batch) reject(error)
+      // A command leaves out the requests for which it has no room.
+      while (outcome === undefined) outcome = await this.#batcher.propose({ item, bytes })
+    } finally {
+      this.#pending -= 1
     }
+    if (typeof outcome === 'string') throw refusalOf(outcome)
+    return outcome
+  }
+
+  async #proposeAll(writes: kv.Write[]): Promise<kv.Outcome[]> {
+    return this.#answerTo(requestOf(kv.kvBatch, { salt: this.#salt, quota: this.quotaBytes, writes }))
   }
 
   /** Stages all parts but the last. */

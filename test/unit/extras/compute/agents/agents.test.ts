@@ -1,7 +1,7 @@
 import { getPriority } from 'node:os'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect } from 'chai'
-import { sharedBarrier } from '../../../../../node/extras/compute/agents/steps/batcher.ts'
+import { sharedBarrier } from '../../../../../node/extras/compute/agents/shared-barrier.ts'
 import { methodsOfScript } from '../../../../../node/extras/compute/agents/calls.ts'
 import { Engine } from '../../../../../node/extras/compute/agents/engine.ts'
 import { blameOf, Retries } from '../../../../../node/extras/compute/agents/retries.ts'
