@@ -45,12 +45,14 @@ export const MAX_LEASES_PER_PEER = 16
 
 /** The limit per connection and direction: wants, pushes, and room to send refusals. */
 export const MAX_STREAMS = 16
-/** Dialling, negotiating and the first frame. */
+/** The time for dialling and negotiating, and the longest silence before the first frame is whole. */
 export const OPEN_TIMEOUT_MS = 10_000
 /** A push ends if the other side takes no byte, or does not open its window, within this time. */
 export const STALL_MS = 20_000
 /** The same for answers. A reader under a limit of its line can leave a full socket unread for minutes. */
 export const ANSWER_STALL_MS = 600_000
+/** A peer whose frame takes longer counts as silent. A block of 1 MiB needs a line of 10 kbit/s for that. */
+export const MAX_FRAME_MS = 900_000
 /** A stream on which nothing is wanted is closed by its opener, and after twice this by the other side. */
 export const IDLE_MS = 15_000
 /** A peer that could not be reached is not tried again for so long. */

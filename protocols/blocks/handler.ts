@@ -15,6 +15,7 @@ import { refuse } from './frame-stream.ts'
 import { Leases } from './leases.ts'
 import { servePush, type Lease, type PushSink } from './serve-push.ts'
 import { serveWants, type BlockSource, type Served } from './serve-wants.ts'
+import { unlessSilent } from './silence.ts'
 
 /** The errors for which the peer is penalised. Any other error is local, or nobody's fault. */
 const FAULT = /^E_(FRAME_.*|BLOCKS_(PROTOCOL|LIMIT|WRONG))$/
@@ -158,15 +159,14 @@ function busy(): CodedError {
   return new CodedError('E_BLOCKS_BUSY', 'too many concurrent streams, from this peer or in total')
 }
 
+/** The first frame of a push holds a whole block, which takes long on a slow line. */
 async function firstFrame(stream: Stream, frames: AsyncGenerator<Uint8Array>): Promise<Request | undefined> {
-  const abort = (): void => stream.abort(new CodedError('E_TIMEOUT', 'nothing was asked'))
-  const timer = setTimeout(abort, limits.OPEN_TIMEOUT_MS)
-  try {
-    const first = await frames.next()
-    return first.done === true ? undefined : requestCodec.decode(first.value)
-  } finally {
-    clearTimeout(timer)
-  }
+  const first = await unlessSilent(frames.next(), stream, limits.OPEN_TIMEOUT_MS, () => {
+    const error = new CodedError('E_TIMEOUT', 'nothing was asked')
+    stream.abort(error)
+    return error
+  })
+  return first.done === true ? undefined : requestCodec.decode(first.value)
 }
 
 /** Frames are read with `next`, because leaving a loop would reset the stream before a refusal could be sent. */

@@ -87,7 +87,8 @@ class PushStream implements Push {
   }
 
   async finish(): Promise<void> {
-    await Promise.all([...this.#sent.values()].map(({ result }) => result.promise))
+    await this.#turn
+    while (this.#sent.size > 0) await this.#opened()
     this.#ended.signal.throwIfAborted()
     this.#end(new CodedError('E_STREAM_CLOSED', 'the push is finished'))
     await this.#stream.close({ signal: AbortSignal.timeout(STALL_MS) })

@@ -6,6 +6,7 @@ import { answerCodec, type Block, type Request } from './codec.ts'
 import { MAX_PUSHED_BLOCKS, PUSH_IDLE_MS, PUSH_WINDOW_BLOCKS } from './constants.ts'
 import { pushWindowOf, writeFrame } from './frame-stream.ts'
 import { parseCid, type Served } from './serve-wants.ts'
+import { unlessSilent } from './silence.ts'
 
 /** Protects blocks from garbage collection until `release`. */
 export interface Lease {
@@ -41,7 +42,8 @@ export async function servePush(
   { sink, lease, room = new Semaphore(Infinity), idleMs = PUSH_IDLE_MS }: PushService,
 ): Promise<CID | undefined> {
   const push = new Push(served, sink, lease)
-  const next = (): Promise<Request | undefined> => push.unlessFailed(within(idleMs, served.next()))
+  const next = (): Promise<Request | undefined> =>
+    push.unlessFailed(unlessSilent(served.next(), served.stream, idleMs, stalled))
   for (let request = await next(); request !== undefined; request = await next()) {
     if (request.type !== 'push')
       throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer requested blocks on a stream for a push')
@@ -58,15 +60,7 @@ export async function servePush(
   return push.last
 }
 
-async function within<T>(idleMs: number, work: Promise<T>): Promise<T> {
-  const { promise, reject } = Promise.withResolvers<never>()
-  const timer = setTimeout(() => reject(new CodedError('E_BLOCKS_STALLED', 'nothing more was pushed')), idleMs)
-  try {
-    return await Promise.race([work, promise])
-  } finally {
-    clearTimeout(timer)
-  }
-}
+const stalled = (): CodedError => new CodedError('E_BLOCKS_STALLED', 'nothing more was pushed')
 
 class Push {
   readonly #served: Served

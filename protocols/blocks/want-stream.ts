@@ -6,6 +6,7 @@ import { keyOf } from '../shared/key-of.ts'
 import { answerCodec, requestCodec, type Answer, type Block } from './codec.ts'
 import { IDLE_MS, MAX_FRAME_BYTES, MAX_UNSTORED_BYTES, MAX_WANTS } from './constants.ts'
 import { sendFrame } from './frame-stream.ts'
+import { Silence } from './silence.ts'
 
 /** Stores a received block. The block counts as held in memory until the promise settles, and may then be freed. */
 export type Take = (bytes: Uint8Array) => Promise<void>
@@ -39,8 +40,8 @@ export class WantStream {
   readonly #waiting = new Map<string, Want>()
   readonly #asked = new Map<string, Asked>()
   readonly #cancels: Uint8Array[] = []
+  readonly #silence = new Silence()
   #stream: Stream | undefined
-  #lastHeardMs = 0
   #unstoredBytes = 0
   #onStored: (() => void) | undefined
   #isFlushing = false
@@ -59,7 +60,9 @@ export class WantStream {
 
   /** How long the peer has sent nothing while it had open wants, in ms; 0 if it has none. */
   silentMs(): number {
-    return this.pending === 0 ? 0 : performance.now() - this.#lastHeardMs
+    // The peer cannot send while this node waits for its own disk.
+    if (this.#onStored !== undefined) this.#silence.hear()
+    return this.pending === 0 ? 0 : this.#silence.ms
   }
 
   /**
@@ -83,14 +86,13 @@ export class WantStream {
   /** Reads until the end of the stream. */
   async run(stream: Stream): Promise<void> {
     this.#stream = stream
-    this.#lastHeardMs = performance.now()
-    stream.addEventListener('message', this.#onMessage)
+    this.#silence.restart()
+    stream.addEventListener('message', this.#silence.hear)
     this.#flushSoon()
     try {
       for await (const frame of readFrames(stream, { maxFrameBytes: MAX_FRAME_BYTES })) {
         this.#onAnswer(answerCodec.decode(frame))
-        while (this.#unstoredBytes > MAX_UNSTORED_BYTES)
-          await new Promise<void>((resolve) => (this.#onStored = resolve))
+        if (this.#unstoredBytes > MAX_UNSTORED_BYTES) await this.#waitForStore()
       }
       this.end(new CodedError('E_STREAM_CLOSED', 'the peer closed the stream'))
     } catch (error) {
@@ -108,7 +110,7 @@ export class WantStream {
     if (this.#ended !== undefined) return
     this.#ended = error
     clearTimeout(this.#idle)
-    this.#stream?.removeEventListener('message', this.#onMessage)
+    this.#stream?.removeEventListener('message', this.#silence.hear)
     this.#stream?.abort(error)
     for (const { result } of this.#waiting.values()) result.reject(error)
     for (const { want } of this.#asked.values()) want?.result.reject(error)
@@ -117,15 +119,17 @@ export class WantStream {
     this.#init.onEnd(error)
   }
 
-  readonly #onMessage = (): void => {
-    this.#lastHeardMs = performance.now()
+  async #waitForStore(): Promise<void> {
+    while (this.#unstoredBytes > MAX_UNSTORED_BYTES) await new Promise<void>((resolve) => (this.#onStored = resolve))
+    this.#onStored = undefined
+    this.#silence.restart()
   }
 
   #add(want: Want): void {
     clearTimeout(this.#idle)
     const key = keyOf(want.cid.bytes)
     const asked = this.#asked.get(key)
-    if (this.pending === 0) this.#lastHeardMs = performance.now()
+    if (this.pending === 0) this.#silence.restart()
     if (asked?.want !== undefined || this.#waiting.has(key)) {
       // An operation asks for a block only once, and two operations share their fetch before it gets here.
       want.result.reject(new CodedError('E_BLOCKS_PROTOCOL', 'the peer requested the same block twice at once'))
@@ -219,6 +223,7 @@ export class WantStream {
     const asked = this.#asked.get(key)
     if (asked === undefined) throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer sent an answer without a request')
     this.#asked.delete(key)
+    this.#silence.restart()
     return asked
   }
 

@@ -14,8 +14,11 @@ export interface GetBlock {
   /** Whether the call that returned these bytes has itself stored them durably. */
   hasStored?: (bytes: Uint8Array) => boolean
   /** Fetches distinct blocks together, and stores them durably. It may leave out any of them, for whatever reason. */
-  storeRun?: (cids: readonly CID[], signal: AbortSignal) => Promise<StoredRun>
+  storeRun?: (cids: readonly CID[], signal: AbortSignal, onStored?: OnStored) => Promise<StoredRun>
 }
+
+/** Reports a block as soon as it is durable, because the rest of its run can take minutes on a slow line. */
+export type OnStored = (cid: CID, bytes: number) => void
 
 /** The sizes of the blocks that a run has stored. */
 export type StoredRun = ReadonlyMap<CID, number>

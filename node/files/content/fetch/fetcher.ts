@@ -16,10 +16,10 @@ import type { BlockStore } from '../blocks/index.ts'
 import { isDiskError, isOutOfRoom } from '../blocks/refusals.ts'
 import { Cancels } from './cancels.ts'
 import type { CellFirst } from './cell-first.ts'
-import { ASK_CHECK_MS, BLOCK_TIMEOUT_MS, MAX_BROADCASTS, REASK_MS, REFUSAL_CHECK_MS } from '../constants.ts'
-import type { GetBlock, StoredRun } from '../dag.ts'
+import { BLOCK_TIMEOUT_MS, MAX_BROADCASTS, PEER_SILENCE_MS, REASK_MS, REFUSAL_CHECK_MS } from '../constants.ts'
+import type { GetBlock, OnStored, StoredRun } from '../dag.ts'
 import { FetchError, type FetchProblem } from './fetch-problem.ts'
-import { Holders, type HolderFacts } from './holders.ts'
+import { Holders, type Holder, type HolderFacts } from './holders.ts'
 import { fetchRun } from './run-fetch.ts'
 import { searchBlock } from './search.ts'
 import { SharedTasks } from './shared-tasks.ts'
@@ -53,8 +53,8 @@ export interface FetchOptions {
   silenceMs?: number
   /** Until a first block has come, gives up as soon as all peers have refused one, because a person is waiting. */
   isImpatient?: boolean
-  /** The time in which a run must arrive, instead of the usual one. */
-  runMs?: number
+  /** The silence that ends a run, instead of the usual one. */
+  runSilenceMs?: number
   /** Called when something holds up a block, and again whenever the cause changes. */
   onProblem?: (problem: FetchProblem) => void
   /** Called while a block takes long although its holder is sending, as on a slow or limited line. */
@@ -83,8 +83,8 @@ export class Fetcher {
   readonly #cancels: Cancels
   readonly #broadcasts = new Semaphore(MAX_BROADCASTS)
   readonly #fetches = new SharedTasks<Fetched>((fetched) => ({ ...fetched, bytes: new Uint8Array(fetched.bytes) }))
-  /** The end of the run that is fetching a block, by the block's CID. */
-  readonly #runs = new Map<string, Promise<unknown>>()
+  /** The blocks that runs are fetching, by their CIDs. Each promise resolves when its block is stored or given up. */
+  readonly #runs = new Map<string, Promise<void>>()
   /** Emits the multihash of each block that this node has stored by itself. */
   readonly #stored = new EventEmitter().setMaxListeners(0)
   /** Emits the CID of each block that takes long although its holder is sending. */
@@ -137,34 +137,60 @@ export class Fetcher {
     get.release = freeBuffer
     if (options.isForSending === true) get.releaseWhenSent = freeWhenSent
     get.hasStored = (bytes) => operation.stored.delete(bytes)
-    get.storeRun = (cids, signal) => this.#storeRun(cids, operation, signal)
+    get.storeRun = (cids, signal, onStored) => this.#storeRun(cids, operation, signal, onStored)
     return get
   }
 
   /** Asks the least busy holder for all blocks that are neither here nor on their way. */
-  async #storeRun(cids: readonly CID[], operation: Operation, signal: AbortSignal): Promise<StoredRun> {
+  async #storeRun(
+    cids: readonly CID[],
+    operation: Operation,
+    signal: AbortSignal,
+    onStored?: OnStored,
+  ): Promise<StoredRun> {
     const { client, store, onFetched } = this.#init
     const sizes = await Promise.all(cids.map((cid) => store.sizeOf(cid)))
     const isFree = (key: string): boolean => !this.#runs.has(key) && !this.#fetches.has(key)
     const lacking = cids.filter((cid, at) => sizes[at] === undefined && isFree(keyOf(cid.bytes)))
     // CIDs with different codecs may name the same block, which the store would count twice.
     const wanted = [...new Map(lacking.map((cid) => [keyOf(cid.multihash.bytes), cid])).values()]
-    const holder = operation.holders.next(new Set())
-    if (holder === undefined || wanted.length === 0 || operation.hasSlowLine) return new Map()
-    const keys = wanted.map((cid) => keyOf(cid.bytes))
-    const run = fetchRun(wanted, { client, store, signal, peer: holder.peer, withinMs: operation.runMs }).finally(
-      () => {
-        for (const key of keys) this.#runs.delete(key)
-      },
-    )
-    for (const key of keys) this.#runs.set(key, run)
-    const { stored, failure } = await run
-    if (failure === 'late') operation.hasSlowLine = true
-    if (failure === 'late' && client.silentMs(holder.peer) < 2 * ASK_CHECK_MS) operation.onBusy?.()
-    if (failure === 'wrong') operation.holders.remove(holder.peer)
-    if (stored.size > 0) operation.fetched()
-    for (const bytes of stored.values()) onFetched?.(bytes)
+    const [stored, { holders, onBusy, runSilenceMs: silenceMs }] = [new Map<CID, number>(), operation]
+    const holder = holders.next(new Set(), takesRuns)
+    if (holder === undefined || wanted.length === 0) return stored
+    const releases = new Map(wanted.map((cid) => [cid, this.#claim(cid)]))
+    const isOtherIdle = (): boolean =>
+      holders.next(new Set([holder]), ({ peer }) => client.pending(peer) === 0) !== undefined
+    const note = (cid: CID, bytes: number): void => {
+      stored.set(cid, bytes)
+      releases.get(cid)!()
+      operation.fetched()
+      onFetched?.(bytes)
+      onStored?.(cid, bytes)
+    }
+    const failure = await fetchRun(wanted, {
+      client,
+      store,
+      signal,
+      peer: holder.peer,
+      silenceMs,
+      isOtherIdle,
+      onStored: note,
+      onBusy,
+    })
+    for (const [cid, release] of releases) if (!stored.has(cid)) release()
+    if (failure === 'late') holder.lateAtMs = performance.now()
+    if (failure === 'wrong') holders.remove(holder.peer)
     return stored
+  }
+
+  /** Lets other fetches of the block wait for a run. @returns the end of their wait */
+  #claim(cid: CID): () => void {
+    const [key, { promise, resolve }] = [keyOf(cid.bytes), Promise.withResolvers<void>()]
+    this.#runs.set(key, promise)
+    return () => {
+      this.#runs.delete(key)
+      resolve()
+    }
   }
 
   async #unlessSilent(
@@ -295,16 +321,17 @@ export class Fetcher {
   }
 }
 
+/** After a late run, a holder is asked only for single blocks for a while, because their fetches also ask others. */
+const takesRuns = ({ lateAtMs = -Infinity }: Holder): boolean => performance.now() - lateAtMs >= PEER_SILENCE_MS
+
 /** What one operation knows: who holds its blocks, how far it is, what holds it up. */
 class Operation {
   /** The first block that was asked for. */
   root: CID | undefined
-  /** A run has not arrived in time, so each block is fetched by itself. */
-  hasSlowLine = false
   readonly holders: Holders
   readonly stored = new WeakSet<Uint8Array>()
   readonly onBusy: FetchOptions['onBusy']
-  readonly runMs: FetchOptions['runMs']
+  readonly runSilenceMs: FetchOptions['runSilenceMs']
   readonly maySearch: FetchOptions['maySearch']
   readonly #options: FetchOptions
   #problem: FetchProblem | undefined
@@ -313,7 +340,7 @@ class Operation {
   constructor(facts: HolderFacts, options: FetchOptions) {
     this.#options = options
     this.onBusy = options.onBusy
-    this.runMs = options.runMs
+    this.runSilenceMs = options.runSilenceMs
     this.maySearch = options.maySearch
     this.holders = new Holders(facts, options.holders)
   }

@@ -5,6 +5,8 @@ export interface Holder {
   readonly peer: PeerId
   /** It speaks bitswap alone. */
   isMute: boolean
+  /** When it was last too silent or too slow for a run. */
+  lateAtMs?: number
 }
 
 /** A holder is near if its round trip is at most twice that of the nearest one, plus this. */

@@ -1,30 +1,36 @@
 import type { CID } from 'multiformats/cid'
-import type { StoredRun } from '../dag.ts'
+import type { OnStored } from '../dag.ts'
+
+type StoreRun = (cids: readonly CID[], onStored: OnStored) => Promise<unknown>
+type Run = Map<CID, PromiseWithResolvers<number | undefined>>
 
 /** Gathers the leaves that a walk needs in one turn of the event loop into runs, each of which is fetched as one unit. */
 export class LeafRuns {
-  readonly #store: (cids: readonly CID[]) => Promise<StoredRun>
+  readonly #store: StoreRun
   readonly #maxLength: () => number
-  #open: { cids: CID[]; stored: Promise<StoredRun> } | undefined
+  #open: Run | undefined
 
-  constructor(store: (cids: readonly CID[]) => Promise<StoredRun>, maxLength: () => number) {
+  constructor(store: StoreRun, maxLength: () => number) {
     this.#store = store
     this.#maxLength = maxLength
   }
 
   /** @returns the size of the leaf once it is durable, or undefined if its run has left it out */
-  async store(cid: CID): Promise<number | undefined> {
-    if (this.#open === undefined || this.#open.cids.length >= this.#maxLength()) {
-      const cids: CID[] = []
-      const stored = new Promise<StoredRun>((resolve) =>
-        setImmediate(() => {
-          if (this.#open?.cids === cids) this.#open = undefined
-          resolve(this.#store(cids))
-        }),
-      )
-      this.#open = { cids, stored }
+  store(cid: CID): Promise<number | undefined> {
+    if (this.#open === undefined || this.#open.size >= this.#maxLength()) {
+      const run: Run = (this.#open = new Map())
+      setImmediate(() => void this.#fetch(run))
     }
-    this.#open.cids.push(cid)
-    return (await this.#open.stored).get(cid)
+    return this.#open.getOrInsertComputed(cid, () => Promise.withResolvers()).promise
+  }
+
+  async #fetch(run: Run): Promise<void> {
+    if (this.#open === run) this.#open = undefined
+    try {
+      await this.#store([...run.keys()], (cid, bytes) => run.get(cid)!.resolve(bytes))
+      for (const leaf of run.values()) leaf.resolve(undefined)
+    } catch (error) {
+      for (const leaf of run.values()) leaf.reject(error)
+    }
   }
 }

@@ -5,7 +5,7 @@ import { keyOf } from '../../../../protocols/shared/key-of.ts'
 import { LinkedAbort } from '../../../../protocols/shared/linked-abort.ts'
 import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import type { Sublevel } from '../../../base/storage/sublevel.ts'
-import type { GetBlock, StoredRun } from '../dag.ts'
+import type { GetBlock, OnStored, StoredRun } from '../dag.ts'
 import { MAX_BLOCK_BYTES } from '../constants.ts'
 import {
   BACKGROUND_PIN_CONCURRENCY,
@@ -111,9 +111,9 @@ interface Leaves {
 
 function leavesOf(root: CID, init: WalkInit, ahead: ReadAhead): Leaves {
   const { storeRun } = init.get
-  const store = async (cids: readonly CID[]): Promise<StoredRun> => {
+  const store = async (cids: readonly CID[], onStored: OnStored): Promise<StoredRun> => {
     const place = await init.room.take(cids.length * ahead.averageBytes, init.signal)
-    return storeRun!(cids, init.signal).finally(place.release)
+    return storeRun!(cids, init.signal, onStored).finally(place.release)
   }
   const hasRuns = storeRun !== undefined && init.isBackground !== true
   const runs = hasRuns ? new LeafRuns(store, () => ahead.blocks / RUNS_AT_ONCE) : undefined

@@ -91,7 +91,7 @@ describe('fetching blocks from members', () => {
 
   it('stores a run of blocks, and leaves out what its holder lacks', async () => {
     const blocks = [...(await randomBlocks(10, MIB)), ...(await randomBlocks(5, 1000))]
-    const get = reader.content.fetching({ runMs: 100_000, holders: [(await serve(blocks.slice(1))).peer] })
+    const get = reader.content.fetching({ runSilenceMs: 100_000, holders: [(await serve(blocks.slice(1))).peer] })
     const cids = blocks.map(({ cid }) => cid)
     const stored = await get.storeRun!(cids, signal)
     expect(cids.map((cid) => stored.get(cid))).to.deep.equal(
@@ -104,7 +104,7 @@ describe('fetching blocks from members', () => {
   it('counts a block once that a run names with two codecs', async () => {
     const [block] = await randomBlocks(1, 200_000)
     const blocks = [block, { ...block, cid: CID.createV1(0x51, block.cid.multihash) }]
-    const get = reader.content.fetching({ runMs: 100_000, holders: [(await serve(blocks)).peer] })
+    const get = reader.content.fetching({ runSilenceMs: 100_000, holders: [(await serve(blocks)).peer] })
     await get.storeRun!(
       blocks.map(({ cid }) => cid),
       signal,
@@ -115,7 +115,7 @@ describe('fetching blocks from members', () => {
   it('stores no wrong block of a run, and asks that holder no more', async () => {
     const [right, wrong] = await randomBlocks(2, 200_000)
     const get = reader.content.fetching({
-      runMs: 100_000,
+      runSilenceMs: 100_000,
       holders: [(await serve([{ cid: wrong.cid, bytes: right.bytes }])).peer],
     })
     for (const _ of ['first', 'second']) expect((await get.storeRun!([wrong.cid], signal)).size).to.equal(0)
@@ -125,7 +125,7 @@ describe('fetching blocks from members', () => {
   it('fetches a block once that a run and a reader want together', async () => {
     const blocks = await randomBlocks(4, 200_000)
     const holder = await serve(blocks)
-    const get = reader.content.fetching({ runMs: 100_000, holders: [holder.peer] })
+    const get = reader.content.fetching({ runSilenceMs: 100_000, holders: [holder.peer] })
     const running = get.storeRun!(
       blocks.map(({ cid }) => cid),
       signal,
@@ -135,11 +135,11 @@ describe('fetching blocks from members', () => {
     expect([holder.loaded(), verdicts]).to.deep.equal([800_000, []])
   })
 
-  it('gives up the runs of an operation after one that is late, and then fetches singly', async () => {
+  it('gives up the run of a silent holder, and then asks it for single blocks', async () => {
     const [block] = await randomBlocks(1, 1000)
     const isSlow = Promise.withResolvers<void>()
     const source = { sizeOf: async () => 1000, get: () => isSlow.promise.then(() => block.bytes) }
-    const get = reader.content.fetching({ runMs: 1, holders: [(await serve([], { source })).peer] })
+    const get = reader.content.fetching({ runSilenceMs: 1, holders: [(await serve([], { source })).peer] })
     expect((await get.storeRun!([block.cid], signal)).size).to.equal(0)
     isSlow.resolve()
     expect((await get.storeRun!([block.cid], signal)).size).to.equal(0)

@@ -182,7 +182,12 @@ describe('what an answer costs the asker', () => {
 
 describe('a push on which nothing comes', () => {
   it('gives its place back', async () => {
-    const served = { next: () => new Promise<undefined>(() => {}), peer: 'a', signal, stream: {} as never }
+    const served = {
+      next: () => new Promise<undefined>(() => {}),
+      peer: 'a',
+      signal,
+      stream: new EventTarget() as never,
+    }
     const sink = { matches: async () => true, put: async () => {} }
     const lease = { add: () => {}, release: () => {} }
     expect(await codeThrown(() => servePush(served, { sink, lease, idleMs: 1 }))).to.equal('E_BLOCKS_STALLED')

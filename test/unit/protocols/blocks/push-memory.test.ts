@@ -20,7 +20,7 @@ describe('a push of blocks, while it is served', () => {
       kept = await watched.held()
       return undefined
     }
-    const stream = { send: () => true } as unknown as Stream
+    const stream = Object.assign(new EventTarget(), { send: () => true }) as unknown as Stream
     const sink = { matches: async () => true, put: async () => undefined }
     const served = { stream, peer: 'member', next, signal: new AbortController().signal }
     await servePush(served, { sink, lease: { add: () => undefined, release: () => undefined } })
