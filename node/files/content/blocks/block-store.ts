@@ -6,6 +6,7 @@ import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { moveOutOfPool, whileReading } from '../../../base/host/block-buffers.ts'
 import { collect } from './collect.ts'
 import { isIdentity, requireCheckable } from './hashes.ts'
+import { listPack, type PackedBlock } from './pack-listing.ts'
 import { pipelined } from './pipelined.ts'
 import type { ReclaimOptions } from './reclaim.ts'
 import { ignoreDiskError, isDiskError, tooLarge } from './refusals.ts'
@@ -18,6 +19,7 @@ export interface ListedBlock {
   /** With the codec under which it was first put; `raw` when only its file was found. */
   cid: CID
   bytes: number
+  pack?: number | undefined
 }
 
 export interface PutOptions extends StoreOptions {
@@ -177,7 +179,17 @@ export class BlockStore implements Blockstore {
   /** One page, in the order of the multihashes' bytes. */
   async list(page: { after?: Uint8Array; limit: number }): Promise<ListedBlock[]> {
     const listed = await this.#shelf.list(page.after, page.limit)
-    return listed.map(({ key, row }) => ({ cid: cidOf(key, row), bytes: row.bytes }))
+    return listed.map(({ key, row }) => ({ cid: cidOf(key, row), bytes: row.bytes, pack: row.place?.pack }))
+  }
+
+  /** The numbers of the packs, oldest first. */
+  listPacks(): number[] {
+    return [...this.#shelf.check.keeper.packs.entries.keys()].sort((a, b) => a - b)
+  }
+
+  /** @returns the blocks in their order on the disk, or undefined if the pack does not show all of them */
+  listPack(pack: number): Promise<PackedBlock[] | undefined> {
+    return listPack(this.#shelf.check.keeper.packs, pack)
   }
 
   async *getAll(options?: AbortOptions): AsyncGenerator<Pair> {

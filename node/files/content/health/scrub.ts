@@ -3,6 +3,7 @@ import type { CID } from 'multiformats/cid'
 import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { rest } from '../../../../protocols/shared/pause.ts'
 import { freeBuffer } from '../../../base/host/block-buffers.ts'
+import type { PackedBlock } from '../blocks/pack-listing.ts'
 import type { ScrubProgress } from '../schemas.ts'
 import type { StoreHealthInit } from './store-health.ts'
 
@@ -23,12 +24,20 @@ const [SHORTEST_REST_MS, LONGEST_REST_MS] = [20, 5000]
 /** The position is stored after each step, so a crash repeats only this much. */
 const STEP_MS = 10_000
 const PAGE = 64
+/** With more packs that cannot be listed, the whole pass goes in the order of the index. */
+const MAX_UNLISTED_PACKS = 1024
 /** A store that was never scrubbed waits until the node has run for this long, or for one period. */
 const FIRST_DELAY_MS = 3_600_000
 
 interface Pass {
   startedAtMs: number
-  /** The multihash of the last block that was checked, in base64. It is absent once the pass has ended. */
+  /** The last block that was checked in the order of the packs. It is absent once the pass has gone on to the index. */
+  place?: { pack: number; offset: number } | undefined
+  /** The newest pack at the start. Later ones are left to the next pass, so that this one ends. */
+  lastPack?: number | undefined
+  /** The packs whose blocks are read in the order of the index. Without this list, all blocks are. */
+  unlisted?: number[] | undefined
+  /** The last multihash that was passed in the index, in base64. It is absent once the pass has ended. */
   after?: string | undefined
   blocks: number
   bytes: number
@@ -36,7 +45,19 @@ interface Pass {
   finishedAtMs?: number | undefined
 }
 
-/** Reads every block once in a period. The store handles the damage, as it does for any other reader. */
+interface Step {
+  pass: Pass
+  signal: AbortSignal
+  endsAtMs: number
+  bytesPerSecond: number
+}
+
+/**
+ * Reads every block once in a period. The store handles the damage, as it does for any other reader.
+ *
+ * A pass first reads the packs from their start to their end, so that the disk need not seek. It then goes through the
+ * index, and reads the blocks that lie in no pack, or in one that did not show all its blocks.
+ */
 export class Scrub {
   onChecked: (bytes: number) => void = () => {}
   readonly #parts: StoreHealthInit
@@ -44,6 +65,8 @@ export class Scrub {
   readonly #createdAtMs = performance.now()
   #pass: Pass | undefined
   #loaded: Promise<void> | undefined
+  /** The pack that is being read, which can take many steps. */
+  #listed: { pack: number; blocks: PackedBlock[] | undefined } | undefined
   #owedMs = 0
   #isBusy = false
 
@@ -66,11 +89,13 @@ export class Scrub {
 
   /** Checks blocks for some seconds if a pass is due. @returns the time until the next step */
   async step(signal: AbortSignal): Promise<number> {
-    const { records, now } = this.#parts
+    const { records, store, now } = this.#parts
     await this.#load()
     if (this.#waitMs() > 0) return this.#waitMs()
-    if (this.#pass?.after === undefined)
-      this.#pass = { ...this.#pass, startedAtMs: now(), after: '', blocks: 0, bytes: 0 }
+    if (this.#pass?.after === undefined) {
+      const start = { place: { pack: -1, offset: 0 }, lastPack: store.listPacks().at(-1), unlisted: [], after: '' }
+      this.#pass = { ...this.#pass, ...start, startedAtMs: now(), blocks: 0, bytes: 0 }
+    }
     await this.#advance(this.#pass, signal)
     await records?.put(KEY, Buffer.from(JSON.stringify(this.#pass)), { sync: false })
     return this.#waitMs()
@@ -91,35 +116,69 @@ export class Scrub {
   }
 
   async #advance(pass: Pass, signal: AbortSignal): Promise<void> {
-    const { store, local, now } = this.#parts
+    const { store } = this.#parts
     const neededRate = (2000 * ((await store.usedBytes()) + SEEK_BYTES * (await store.count()))) / this.#periodMs
-    const rate = Math.min(HIGHEST_RATE, Math.max(USUAL_RATE, neededRate))
-    const endsAtMs = performance.now() + STEP_MS
-    for (;;) {
-      const after = pass.after ? Buffer.from(pass.after, 'base64') : undefined
+    const bytesPerSecond = Math.min(HIGHEST_RATE, Math.max(USUAL_RATE, neededRate))
+    const step = { pass, signal, bytesPerSecond, endsAtMs: performance.now() + STEP_MS }
+    await this.#readPacks(step)
+    await this.#readIndex(step)
+  }
+
+  async #readPacks(step: Step): Promise<void> {
+    const { pass } = step
+    if (pass.place === undefined) return
+    const packs = this.#parts.store.listPacks().filter((pack) => pack >= pass.place!.pack && pack <= pass.lastPack!)
+    for (const pack of packs) {
+      if (isOver(step)) return
+      if (pass.unlisted === undefined || pass.unlisted.includes(pack)) continue
+      if (pass.place.pack !== pack) pass.place = { pack, offset: -1 }
+      const blocks = await this.#list(pack, step.signal)
+      if (blocks === undefined && pass.unlisted.push(pack) > MAX_UNLISTED_PACKS) pass.unlisted = undefined
+      for (const block of blocks ?? []) {
+        if (block.offset <= pass.place.offset) continue
+        if (isOver(step)) return
+        await this.#check(block, step)
+        pass.place.offset = block.offset
+      }
+    }
+    pass.place = this.#listed = undefined
+  }
+
+  async #list(pack: number, signal: AbortSignal): Promise<PackedBlock[] | undefined> {
+    if (this.#listed?.pack === pack) return this.#listed.blocks
+    const begunMs = performance.now()
+    const blocks = await this.#parts.store.listPack(pack).catch(ignoreUnlessClosed)
+    this.#listed = { pack, blocks }
+    await this.#pace(performance.now() - begunMs, 0, signal)
+    return blocks
+  }
+
+  async #readIndex(step: Step): Promise<void> {
+    const [{ store, local, now }, { pass }] = [this.#parts, step]
+    const listed = new Set(pass.unlisted && store.listPacks()).difference(new Set(pass.unlisted))
+    while (!isOver(step)) {
+      const [begunMs, after] = [performance.now(), pass.after ? Buffer.from(pass.after, 'base64') : undefined]
       const page = await store.list({ limit: PAGE, ...(after && { after }) })
       await local.findUnlisted({ after, last: page.at(-1)?.cid.multihash.bytes })
       if (page.length === 0) return void Object.assign(pass, { after: undefined, finishedAtMs: now() })
-      for (const { cid, bytes } of page) {
-        const begunMs = performance.now()
-        if (signal.aborted || begunMs > endsAtMs) return
-        await this.#check(cid)
-        pass.after = Buffer.from(cid.multihash.bytes).toString('base64')
-        pass.blocks += 1
-        pass.bytes += bytes
-        this.onChecked(bytes)
-        await this.#pace(performance.now() - begunMs, (1000 * (bytes + SEEK_BYTES)) / rate, signal)
+      const tookMs = performance.now() - begunMs
+      for (const block of page) {
+        const isDue = block.pack === undefined || !listed.has(block.pack)
+        if (isDue && isOver(step)) return
+        if (isDue) await this.#check(block, step)
+        pass.after = Buffer.from(block.cid.multihash.bytes).toString('base64')
       }
+      await this.#pace(tookMs, 0, step.signal)
     }
   }
 
-  async #check(cid: CID): Promise<void> {
-    try {
-      freeBuffer(await this.#parts.store.borrow(cid))
-    } catch (error) {
-      // No single block may keep the scrub from all that follow it.
-      if (codeOf(error) === 'E_STORAGE_CLOSED') throw error
-    }
+  async #check({ cid, bytes }: { cid: CID; bytes: number }, { pass, signal, bytesPerSecond }: Step): Promise<void> {
+    const begunMs = performance.now()
+    await this.#parts.store.borrow(cid).then(freeBuffer, ignoreUnlessClosed)
+    pass.blocks += 1
+    pass.bytes += bytes
+    this.onChecked(bytes)
+    await this.#pace(performance.now() - begunMs, (1000 * (bytes + SEEK_BYTES)) / bytesPerSecond, signal)
   }
 
   /** Rests after a read. Whatever happens during the rest is the work of others, and lengthens the next one. */
@@ -136,4 +195,12 @@ export class Scrub {
     const usesPerSecond = (1000 * (store.reads + store.writes - uses)) / restMs
     this.#isBusy = usesPerSecond > BUSY_USES || performance.eventLoopUtilization(loop).utilization > BUSY_UTILISATION
   }
+}
+
+const isOver = ({ signal, endsAtMs }: Step): boolean => signal.aborted || performance.now() > endsAtMs
+
+/** No single block or pack may keep the scrub from all that follow it. */
+function ignoreUnlessClosed(error: unknown): undefined {
+  if (codeOf(error) === 'E_STORAGE_CLOSED') throw error
+  return undefined
 }

@@ -20,6 +20,11 @@ import { inFull } from '../../../helpers/in-full.ts'
 import { MemorySublevel } from '../../../helpers/storage/memory-sublevel.ts'
 
 const { signal } = new AbortController()
+const namesOf = (blocks: { cid: CID }[]): string[] => blocks.map(({ cid }) => String(cid))
+
+async function finish(scrub: Scrub): Promise<void> {
+  while ((await scrub.step(signal)) === 0);
+}
 
 describe('content on a disk that half works', () => {
   let path: string
@@ -123,6 +128,27 @@ describe('content on a disk that half works', () => {
       assert.equal(store.reads, 140)
     },
   )
+
+  it('scrubs the packs in order across a restart, and then the blocks that no pack shows', async () => {
+    const [[inner, ...small], large] = await Promise.all([randomBlocks(4, SMALL), randomBlocks(4, LARGE)])
+    for (const { cid, bytes } of [inner, ...large, ...small]) await store.put(cid, bytes)
+    const borrow = mock.method(store, 'borrow')
+    const scrubbed = () => borrow.mock.calls.map((call) => String(call.arguments[0]))
+    const parts = { store, local, records: new MemorySublevel(), now: () => 0 }
+    const [first, stopped] = [new Scrub(parts, 1e-6), new AbortController()]
+    first.onChecked = () => scrubbed().length === 2 && stopped.abort()
+    await first.step(stopped.signal)
+    await finish(new Scrub(parts, 1))
+    assert.deepEqual(scrubbed(), namesOf([...large, ...small, inner]))
+
+    // The marker of a record is lost, so its pack does not show that block.
+    const file = join(path, 'blocks', 'packs', `${String(store.listPacks().at(-1)).padStart(10, '0')}.pack`)
+    await writeFile(file, new Uint8Array(4), { flag: 'r+' })
+    borrow.mock.resetCalls()
+    await finish(new Scrub({ ...parts, now: () => 1 }, 1))
+    assert.deepEqual(scrubbed().slice(0, 4), namesOf(large))
+    assert.deepEqual(scrubbed().slice(4).sort(), namesOf([inner, ...small]).sort())
+  })
 
   it('counts damage for a week, and names a limited number of pins', async () => {
     let nowMs = 0
