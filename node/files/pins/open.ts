@@ -6,6 +6,7 @@ import { askPins, createPinsHandler } from '../../../protocols/pins/index.ts'
 import { query } from '../../../protocols/query/index.ts'
 import { kairos } from '../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../protocols/shared/semaphore.ts'
 import type { Handler } from '../../../protocols/shared/serve.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import { certifiedName, currentMembers, type CellState } from '../../mesh/cell/index.ts'
@@ -40,6 +41,9 @@ import type { Recovering } from './reconciler.ts'
 import { NodePins, type PinEvent } from './service.ts'
 import type { Tracked } from './tracker/index.ts'
 import { HiddenPins, type HiddenCounts } from './hidden-pins.ts'
+
+/** A quarter of the commands that a node may have in flight. */
+const MAX_BULK_ADDS = 64
 
 const recovered = z.object({ recovered: z.int().min(0) })
 const withCounts = z.object({
@@ -79,6 +83,8 @@ export interface PinService extends Service {
   readonly deferred: DeferredPins
   /** Only on a full node. */
   readonly removals?: Removals
+  /** On a full node, bounds the pins that all adds of many files propose at a time. */
+  readonly bulkAdds?: Semaphore
   /** How many pins of this node are in each status that is not final. */
   readonly counts: Partial<Record<Tracked['status'], number>>
   summary(): Promise<PinSummary>
@@ -238,6 +244,7 @@ function cellPinService(
     name: 'pins',
     operations: pins,
     removals,
+    bulkAdds: new Semaphore(MAX_BULK_ADDS),
     doneSignal: (cid) => pins.doneSignal(cid),
     get counts() {
       return pins.counts

@@ -24,6 +24,9 @@ type PinningParts = Pick<Parts, 'content' | 'membership' | 'log' | 'refusals'> &
 /** `add` always asks for a recursive pin, and for a permanent one unless it is told otherwise. */
 const WHOLE_AND_LASTING = { mode: 'recursive', expiresInSeconds: 'never' } as const
 
+/** The roots of one `add` that are proposed together, so that they share their syncs and their holders take them as one. */
+const GROUP_ROOTS = 64
+
 type Root = [cid: string, options: PinOptions]
 
 /** Content whose `add` also pins. */
@@ -87,7 +90,7 @@ async function* addPinned(
 
 /** Adds all pins before it waits for any of them. What the cell cannot agree on now is pinned later. */
 async function* pinAll(
-  { pins: { operations, beforePin, doneSignal, deferred }, membership, refusals }: PinningParts,
+  { pins: { operations, beforePin, doneSignal, deferred, bulkAdds }, membership, refusals }: PinningParts,
   roots: readonly Root[],
   {
     allocations,
@@ -99,28 +102,25 @@ async function* pinAll(
   const agreed: PinDocument[] = []
   const pin = commit ?? ((cid: string, options: PinOptions) => operations.add(cid, options, asker))
   let [away, refusal]: unknown[] = []
-  for (const [root, options] of roots) {
-    if (away === undefined)
-      try {
-        await beforePin?.(root, options, asker.signal)
-        await deferred.requireNoneOf(options.added?.name)
-        agreed.push(await pin(root, { ...options, ...(allocations.length > 0 && { allocations }) }))
-        continue
-      } catch (error) {
-        // A guard concerns one name, so the other files are still added.
-        if (codeOf(error) === 'E_NAME_GUARDED') {
-          refusal ??= error
-          continue
-        }
-        if (codeOf(error) === 'E_FORBIDDEN') throw withHint(error, WITHOUT_PIN)
-        // Content is published only while its owner waits for the answer.
-        if (!isCellAway(error) || options.marksPublic === true) throw error
-        if (refusals.ofThisNode().some(({ code }) => code === 'E_CERT_REVOKED' || code === 'E_MEMBER_LEFT'))
-          throw withHint(error, 'this node was removed from its cell, so add the content on another node')
-        away = error
+  const agree = async ([root, options]: Root): Promise<PinDocument> => {
+    await beforePin?.(root, options, asker.signal)
+    await deferred.requireNoneOf(options.added?.name)
+    return pin(root, { ...options, ...(allocations.length > 0 && { allocations }) })
+  }
+  for (const group of inGroups(roots, bulkAdds === undefined ? 1 : GROUP_ROOTS)) {
+    const inSlot = (root: Root) => (group.length === 1 ? agree(root) : bulkAdds!.run(() => agree(root), asker.signal))
+    const ends = away === undefined ? await Promise.allSettled(group.map(inSlot)) : []
+    for (const [at, [root, options]] of group.entries()) {
+      const end = ends[at]
+      if (end?.status === 'fulfilled') agreed.push(end.value)
+      // A guard concerns one name, so the other files are still added.
+      else if (codeOf(end?.reason) === 'E_NAME_GUARDED') refusal ??= end!.reason
+      else {
+        if (end !== undefined) away = requireDeferrable(end.reason, options, refusals)
+        await deferred.keep(pinCidOfText(root), options, asker)
+        yield { pending: { cid: pinCidOfText(root), reason: messageOf(away) } }
       }
-    await deferred.keep(pinCidOfText(root), options, asker)
-    yield { pending: { cid: pinCidOfText(root), reason: messageOf(away) } }
+    }
   }
   if (away !== undefined && wait !== undefined)
     throw withHint(away, 'this node keeps the content, and pins it when the cell can agree again')
@@ -141,6 +141,33 @@ async function* pinAll(
     yield reason === undefined ? { pin: document } : { pending: { cid, reason } }
   }
   if (refusal !== undefined) throw refusal as Error
+}
+
+/** Splits the roots into groups that may be pinned at the same time, because they share no content and no name. */
+function* inGroups(roots: readonly Root[], limit: number): Generator<Root[]> {
+  let [group, taken] = [[] as Root[], new Set<string>()]
+  for (const root of roots) {
+    const [cid, { added }] = root
+    // Both Unicode forms of a name are one name.
+    const keys = [cid, `@${added?.name?.normalize() ?? cid}`]
+    if (group.length === limit || keys.some((key) => taken.has(key))) {
+      yield group
+      ;[group, taken] = [[], new Set()]
+    }
+    group.push(root)
+    for (const key of keys) taken.add(key)
+  }
+  if (group.length > 0) yield group
+}
+
+/** @returns the error if the pin may be made later, and otherwise throws it */
+function requireDeferrable(error: unknown, options: PinOptions, refusals: PinningParts['refusals']): unknown {
+  if (codeOf(error) === 'E_FORBIDDEN') throw withHint(error, WITHOUT_PIN)
+  // Content is published only while its owner waits for the answer.
+  if (!isCellAway(error) || options.marksPublic === true) throw error
+  if (refusals.ofThisNode().some(({ code }) => code === 'E_CERT_REVOKED' || code === 'E_MEMBER_LEFT'))
+    throw withHint(error, 'this node was removed from its cell, so add the content on another node')
+  return error
 }
 
 function withHint(error: unknown, hint: string): CodedError {

@@ -1,6 +1,8 @@
 import { expect } from 'chai'
 import { MAX_REQUEST_BYTES } from '../../../../protocols/query/constants.ts'
 import { frameCodec, requestCodec } from '../../../../protocols/query/codec.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
+import { Semaphore } from '../../../../protocols/shared/semaphore.ts'
 import { ownWork } from '../../../../node/base/http/caller.ts'
 import type { PinningAddOptions } from '../../../../node/app/start/operations.ts'
 import { createMetrics } from '../../../../node/base/telemetry/metrics.ts'
@@ -8,6 +10,7 @@ import { pinningContent } from '../../../../node/files/pins/add/add-pinned.ts'
 import { answerPins } from '../../../../node/files/pins/answers.ts'
 import { create } from '../../../../node/files/pins/handlers.ts'
 import * as routes from '../../../../node/files/pins/routes.ts'
+import { rawBlock } from '../../../helpers/content/pin-fixtures.ts'
 import { collect } from '../../../helpers/collect.ts'
 import { FAKE_CID, fakeOperations } from '../../../helpers/api/fake-operations.ts'
 import { fakePins, pinDocument, statusDocument } from '../../../helpers/content/fake-pins.ts'
@@ -79,27 +82,29 @@ describe('a list of pins with sizes', () => {
 })
 
 describe('adding and pinning in one step', () => {
-  const add = async (options: Partial<PinningAddOptions>, files = ['a', 'b']) => {
+  const add = async (options: Partial<PinningAddOptions>, files = ['a', 'b'], more: object = {}) => {
     const calls: string[] = []
     const { content } = fakeOperations()
     const plain = {
       ...content,
       local: { hold: () => ({ add: async () => undefined, release: () => calls.push('release') }) },
       async *add() {
-        for (const path of files) yield { path, cid: `bafk${path}`, size: 1 }
+        for (const path of files) yield { path, cid: path.startsWith('bafk') ? path : `bafk${path}`, size: 1 }
       },
     }
     const held = statusDocument({ pinned: 2 })
     const pins = {
       operations: { ...fakePins(calls), status: async () => held },
       placement: () => ['self'],
-      deferred: { requireNoneOf() {} },
+      deferred: { requireNoneOf() {}, keep: (cid: string) => calls.push(`keep ${cid}`) },
+      ...more,
     }
     const parts = {
       content: plain,
       pins,
       membership: { self: { peerId: 'self' } },
       log: { forComponent: () => undefined },
+      refusals: { ofThisNode: () => [] },
     }
     const given = (async function* () {})()
     const rows: object[] = await collect(
@@ -127,6 +132,20 @@ describe('adding and pinning in one step', () => {
       keys: ['path', 'path', 'path', 'path', 'path', 'pin', 'pin', 'pin'],
       calls: [...['a', 'b', 'docs'].map((name) => added(name, PLACED)), 'release'],
     })
+  })
+
+  it('on a full node proposes its files together, and keeps only those for later that the cell did not take', async () => {
+    const files = ['a', 'b', 'c'].map((text) => `${rawBlock(text).cid}`)
+    const [all, proposed] = [Promise.withResolvers<void>(), [] as string[]]
+    const commit = async (cid: string) => {
+      if (proposed.push(cid) === files.length) all.resolve()
+      await all.promise
+      if (cid === files[1]) throw new CodedError('E_NO_QUORUM', 'away')
+      return pinDocument({ cid, allocations: ['self'] })
+    }
+    const { keys, calls } = await add({ pin: {}, commit }, files, { bulkAdds: new Semaphore(3) })
+    expect(keys.slice(3)).to.deep.equal(['pending', 'pin', 'pin'])
+    expect(calls).to.deep.equal([`keep ${files[1]}`, 'release'])
   })
 
   it('tells how the copies come where it waits, after all is agreed on', async () => {
