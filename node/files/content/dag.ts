@@ -15,6 +15,8 @@ export interface GetBlock {
   hasStored?: (bytes: Uint8Array) => boolean
   /** Fetches distinct blocks together, and stores them durably. It may leave out any of them, for whatever reason. */
   storeRun?: (cids: readonly CID[], signal: AbortSignal, onStored?: OnStored) => Promise<StoredRun>
+  /** As `storeRun`, for new roots, which only some of the holders may have yet. */
+  fetchRoots?: (cids: readonly CID[], signal: AbortSignal) => Promise<StoredRun>
 }
 
 /** Reports a block as soon as it is durable, because the rest of its run can take minutes on a slow line. */

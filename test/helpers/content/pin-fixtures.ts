@@ -59,6 +59,14 @@ export class MemoryBlocks implements PinStore {
     return cid
   }
 
+  async sizeOf(cid: CID): Promise<number | undefined> {
+    return this.blocks.get(nameOf(cid))?.bytes.length
+  }
+
+  async putRun(blocks: readonly Block[]): Promise<void> {
+    for (const { cid, bytes } of blocks) await this.put(cid, bytes)
+  }
+
   async deleteAll(cids: readonly CID[]): Promise<void> {
     for (const cid of cids) await this.delete(cid)
   }

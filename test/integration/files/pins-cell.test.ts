@@ -54,6 +54,14 @@ describe('the pinset of a cell of real nodes', () => {
     expect([pinned, copies.length]).to.deep.equal([3, 3])
   })
 
+  it('many small pins that come together are all held, whichever node has their blocks', async () => {
+    const cids = await Promise.all(Array.from({ length: 40 }, (_, at) => nodes.add(FULL[at % 3]!, some())))
+    await Promise.all(cids.map((cid) => nodes.pin('a', cid, { replicationMin: 3 })))
+    await Promise.all(cids.map((cid) => nodes.held('b', cid, 3)))
+    for (const name of FULL) expect(await nodes.verify(name)).to.deep.equal([])
+    await Promise.all(cids.map((cid) => nodes.unpin('a', cid)))
+  })
+
   it('what nobody has says which block is missing, is waited for with 7, and comes when it is added', async () => {
     const { cid, bytes } = await blockOf(some())
     const waiting = ['pin', 'add', String(cid), '--rmin', '3', '--wait-timeout', '4s', '--json']

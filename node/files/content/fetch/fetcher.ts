@@ -138,15 +138,28 @@ export class Fetcher {
     if (options.isForSending === true) get.releaseWhenSent = freeWhenSent
     get.hasStored = (bytes) => operation.stored.delete(bytes)
     get.storeRun = (cids, signal, onStored) => this.#storeRun(cids, operation, signal, onStored)
+    get.fetchRoots = (cids, signal) => this.#fetchRoots(cids, operation, signal)
     return get
   }
 
-  /** Asks the least busy holder for all blocks that are neither here nor on their way. */
+  /** Asks the holders in their order, because the least busy one is often one that waits for the same blocks. */
+  async #fetchRoots(cids: readonly CID[], operation: Operation, signal: AbortSignal): Promise<StoredRun> {
+    const stored = new Map<CID, number>()
+    for (const holder of operation.holders.nearFirst()) {
+      const left = cids.filter((cid) => !stored.has(cid))
+      if (left.length === 0 || signal.aborted) break
+      await this.#storeRun(left, operation, signal, (cid, bytes) => stored.set(cid, bytes), holder)
+    }
+    return stored
+  }
+
+  /** Asks a holder, by default the least busy one, for all blocks that are neither here nor on their way. */
   async #storeRun(
     cids: readonly CID[],
     operation: Operation,
     signal: AbortSignal,
     onStored?: OnStored,
+    asked?: Holder,
   ): Promise<StoredRun> {
     const { client, store, onFetched } = this.#init
     const sizes = await Promise.all(cids.map((cid) => store.sizeOf(cid)))
@@ -155,7 +168,7 @@ export class Fetcher {
     // CIDs with different codecs may name the same block, which the store would count twice.
     const wanted = [...new Map(lacking.map((cid) => [keyOf(cid.multihash.bytes), cid])).values()]
     const [stored, { holders, onBusy, runSilenceMs: silenceMs }] = [new Map<CID, number>(), operation]
-    const holder = holders.next(new Set(), takesRuns)
+    const holder = asked ?? holders.next(new Set(), takesRuns)
     if (holder === undefined || wanted.length === 0) return stored
     const releases = new Map(wanted.map((cid) => [cid, this.#claim(cid)]))
     const isOtherIdle = (): boolean =>

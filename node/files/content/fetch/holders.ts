@@ -66,11 +66,19 @@ export class Holders {
       (holder) => !tried.has(holder) && !holder.isMute && isWanted(holder),
     )
     if (left.length <= 1) return left[0]
-    const { pending, roundTripMs } = this.#facts
-    const distances = left.map(({ peer }) => roundTripMs(peer))
+    const { pending } = this.#facts
+    return this.#near(left).reduce((best, holder) => (pending(holder.peer) < pending(best.peer) ? holder : best))
+  }
+
+  /** Returns the near holders and then the others, each in the order in which they became known. */
+  nearFirst(): Holder[] {
+    const all = [...this.#holders.values()].filter(({ isMute }) => !isMute)
+    return [...new Set([...this.#near(all), ...all])]
+  }
+
+  #near(holders: readonly Holder[]): Holder[] {
+    const distances = holders.map(({ peer }) => this.#facts.roundTripMs(peer))
     const nearMs = 2 * Math.min(...distances) + NEAR_MS
-    return left
-      .filter((_, at) => distances[at]! <= nearMs)
-      .reduce((best, holder) => (pending(holder.peer) < pending(best.peer) ? holder : best))
+    return holders.filter((_, at) => distances[at]! <= nearMs)
   }
 }

@@ -9,6 +9,12 @@ export const MIN_PIN_CONCURRENCY = 32
 export const MAX_PIN_CONCURRENCY = 128
 /** The blocks in flight form so many runs, so that one arrives while others are being stored and counted. */
 export const RUNS_AT_ONCE = 4
+/** The most pins of one block that are taken as one unit. */
+export const MAX_UNIT_PINS = 64
+/** After this time each pin of a unit goes on by itself, so that it shows its progress and does not count as stalled. */
+export const UNIT_MS = 1_000
+/** A unit reads its stored blocks all at once, so it takes only those up to this size. */
+export const SMALL_LEAF_BYTES = 262_144
 /** A pin in the background takes so many blocks at a time, and rests after each: at most 200 a second. */
 export const BACKGROUND_PIN_CONCURRENCY = 8
 export const BACKGROUND_PIN_REST_MS = 40

@@ -67,7 +67,9 @@ export async function hold(
   const record = { ...before }
   const added = { blocks: 0, bytes: 0 }
   for (const block of blocks) {
-    if (!(await holdOne(tx, root, block, record))) continue
+    const isFirst = await holdOne(tx, root, block, record)
+    tx.del(rows.wantedKey(root, block.cid))
+    if (!isFirst) continue
     added.blocks++
     added.bytes += block.bytes
   }
@@ -75,6 +77,41 @@ export async function hold(
   if (added.blocks > 0) await changeHeld(tx, added.blocks, added.bytes)
   await writePin(tx, root, before, record)
   return record
+}
+
+/** What `pinLeaves` reads. */
+export function pinLeavesReads(leaves: readonly HeldBlock[]): Uint8Array[] {
+  const keysOf = ({ cid: { bytes, multihash } }: HeldBlock) => [
+    rows.memberKey(bytes, multihash.bytes),
+    rows.countKey(multihash.bytes),
+  ]
+  return [rows.TOTALS_KEY, ...leaves.flatMap(keysOf)]
+}
+
+/** Makes a whole pin of each raw block, with the rows that `begin` and `hold` would leave. None may have a record yet. */
+export async function pinLeaves(tx: Transaction, leaves: readonly HeldBlock[], since: number): Promise<PinRecord[]> {
+  const records: PinRecord[] = []
+  const added = { blocks: 0, bytes: 0 }
+  for (const { cid, bytes } of leaves) {
+    const record: PinRecord = {
+      blocks: 0,
+      bytes: 0,
+      links: 0,
+      totalBytes: bytes,
+      mode: 'recursive',
+      state: 'pinned',
+      since,
+    }
+    if (await holdOne(tx, cid.bytes, { cid, bytes, links: { cids: [], depth: 1 } }, record)) {
+      added.blocks++
+      added.bytes += bytes
+    }
+    tx.put(rows.pinKey(cid.bytes), rows.encodeJson(record))
+    records.push(record)
+  }
+  await changeHeld(tx, added.blocks, added.bytes)
+  await changeTotals(tx, ({ pins }) => void (pins.pinned += leaves.length))
+  return records
 }
 
 /** Updates `record`. @returns whether no pin had held the block */
@@ -91,7 +128,6 @@ async function holdOne(tx: Transaction, root: Uint8Array, block: HeldBlock, reco
     const depth = rows.encodeVarints([block.links.depth])
     for (const cid of block.links.cids) tx.put(rows.wantedKey(root, cid), depth)
   }
-  tx.del(rows.wantedKey(root, block.cid))
   tx.put(memberKey, rows.encodeVarints(codecs))
   if (block.pinnedAt !== undefined) Object.assign(record, { state: 'pinned', since: block.pinnedAt })
   if (member !== undefined) return false

@@ -8,11 +8,12 @@ import { PAGE_ROWS, PIN_LIMITS } from './constants.ts'
 import { discard } from './discard.ts'
 import { ExpectedRoots, SweepLeases, storedBlocks } from './gc-roots.ts'
 import { collectGarbage } from './gc.ts'
+import { LeafPins } from './leaf-pins.ts'
 import { Leases } from './leases.ts'
 import { Ledger, type Transaction } from './ledger.ts'
 import { checkRoot, isLeaf } from './links.ts'
 import { LostBlockScan } from './lost-block-scan.ts'
-import { beginAfter, keysOf, pagesOfKeys } from './pages.ts'
+import { beginAfter, pagesOfKeys } from './pages.ts'
 import { dropMembers, dropReferences, dropWanted } from './fold.ts'
 import { blocksAfter, blocksOfPin, cidOfBlock, recordOf } from './reach.ts'
 import { Sharing } from './sharing.ts'
@@ -25,7 +26,7 @@ import * as steps from './index-transactions.ts'
 import { GcWhenFull } from './gc-when-full.ts'
 import { KeyedLock } from '../../../../protocols/shared/keyed-lock.ts'
 import type { HeldStat, Lease, LocalPin, LocalPins, PinStore, PinWalkOptions, VerifyOptions } from './types.ts'
-import { pagesOf, verifyBlocks } from './verify.ts'
+import { allBlocks, verifyBlocks } from './verify.ts'
 import { holdBlock, NOTHING_YET, type WalkInit, type WalkLimits } from './walk.ts'
 
 export interface LocalPinsInit {
@@ -67,6 +68,7 @@ class PinIndex implements LocalPins {
   readonly #lost: LostBlockScan
   readonly #parts: RecheckInit
   readonly #sharing: Sharing
+  readonly #leafPins: LeafPins
   readonly #mayShare: () => Promise<boolean>
   /** False from a loss, or from the start, until a moment at which every pin is whole. Parts are trusted only while it is true. */
   #isSound = false
@@ -99,6 +101,7 @@ class PinIndex implements LocalPins {
     })
     this.#parts = { sublevel: init.sublevel, ledger: this.#ledger, store, now }
     this.#sharing = new Sharing(this.#parts)
+    this.#leafPins = new LeafPins({ ledger: this.#ledger, store, now, leases: this.#leases, room: this.#room })
     this.#mayShare = init.mayShare ?? (async () => true)
     this.#lost = new LostBlockScan({
       ...this.#parts,
@@ -179,7 +182,7 @@ class PinIndex implements LocalPins {
 
   async #recorded(cid: CID): Promise<LocalPin | undefined> {
     const record = await recordOf(this.#sublevel, cid.bytes)
-    return record && rows.localPin(cid.bytes, record)
+    return record && rows.localPin(cid, record)
   }
 
   async list({ after, limit }: { after?: string; limit: number }): Promise<LocalPin[]> {
@@ -187,7 +190,7 @@ class PinIndex implements LocalPins {
     const pins: LocalPin[] = []
     const from = after === undefined ? range : { ...beginAfter(range, rows.pinKey(CID.parse(after).bytes)), limit }
     for await (const [key, value] of this.#sublevel.entries(from)) {
-      pins.push(rows.localPin(rows.keyEnd(key), rows.decodePin(value)))
+      pins.push(rows.localPin(CID.decode(rows.keyEnd(key)), rows.decodePin(value)))
     }
     return pins
   }
@@ -336,7 +339,8 @@ class PinIndex implements LocalPins {
   async *verify(cid: CID | undefined, options: VerifyOptions): AsyncGenerator<VerifyRow> {
     this.#checkOpen()
     if (cid !== undefined && (await this.#recorded(cid)) === undefined) throw unknown(cid)
-    const pages = cid === undefined ? this.#allBlocks() : this.allBlocksOf(cid, options.signal)
+    const everything = () => allBlocks(this.#sublevel, this.#store, (block) => this.isStored(block))
+    const pages = cid === undefined ? everything() : this.allBlocksOf(cid, options.signal)
     const isPinned = (block: CID): Promise<boolean> => this.isPinned(block)
     const onMissing = (block: CID): void => this.damaged(block)
     yield* verifyBlocks(pages, { store: this.#store, leases: this.#leases, isPinned, onMissing }, options)
@@ -359,6 +363,8 @@ class PinIndex implements LocalPins {
       this.#isSound = false
       this.#onBroken(cid)
     }
+    const whole = known === undefined ? await this.#leafPins.pin(cid, options) : undefined
+    if (whole !== undefined) return this.#pinned(cid, whole)
     if (!isDirect && known?.mode === 'direct') await this.#dropBelow(cid)
     const begin = (tx: Transaction): Promise<PinRecord> => steps.begin(tx, cid, options.mode, this.#now())
     const isNew = known === undefined && !isDirect
@@ -370,8 +376,7 @@ class PinIndex implements LocalPins {
       const record = isNew ? undefined : await begun
       const ended = record?.state === 'pinned' ? record : await this.#hold(cid, record, options)
       await begun
-      this.#settled(cid, true)
-      return rows.localPin(cid.bytes, ended)
+      return this.#pinned(cid, ended)
     } catch (error) {
       this.#ledger.hurry()
       await begun
@@ -413,6 +418,11 @@ class PinIndex implements LocalPins {
     }
     init.report(record, undefined)
     return record
+  }
+
+  #pinned(cid: CID, record: PinRecord): LocalPin {
+    this.#settled(cid, true)
+    return rows.localPin(cid, record)
   }
 
   #settled(cid: CID, isPinned: boolean): void {
@@ -460,21 +470,6 @@ class PinIndex implements LocalPins {
     await dropMembers(cid.bytes, init, cid.multihash.bytes)
     await dropReferences(cid.bytes, init)
     await this.#ledger.run((tx) => steps.keepBare(tx, cid))
-  }
-
-  async *#allBlocks(): AsyncGenerator<CID[]> {
-    const counted = pagesOf(async ({ after, limit }) => {
-      const all = rows.allCounts()
-      const range = after === undefined ? all : beginAfter(all, rows.countKey(after))
-      return (await keysOf(this.#sublevel, { ...range, limit })).map((key) => rows.cidOf(rows.keyEnd(key)))
-    })
-    // First find blocks that are counted but not stored, because reading removes a damaged block.
-    for await (const page of counted) {
-      const lost: CID[] = []
-      for (const cid of page) if (!(await this.isStored(cid))) lost.push(cid)
-      yield lost
-    }
-    yield* pagesOf(async (page) => (await this.#store.list(page)).map(({ cid }) => cid))
   }
 
   async isPinned(cid: CID): Promise<boolean> {

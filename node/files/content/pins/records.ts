@@ -72,11 +72,10 @@ export const keyEnd = (bytes: Uint8Array, root: Uint8Array = new Uint8Array()): 
 export const encodeJson = (value: PinRecord | HeldStat): Uint8Array => Buffer.from(JSON.stringify(value))
 export const decodePin = (bytes: Uint8Array): PinRecord => JSON.parse(Buffer.from(bytes).toString()) as PinRecord
 
-export function localPin(root: Uint8Array, record: PinRecord): LocalPin {
+export function localPin(root: CID, record: PinRecord): LocalPin {
   const { mode, state, blocks, bytes, since, error } = record
-  const cid = CID.decode(root).toString()
   return {
-    cid,
+    cid: root.toString(),
     mode,
     state,
     blocks,

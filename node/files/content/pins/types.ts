@@ -5,6 +5,7 @@ import type { GetBlock } from '../dag.ts'
 /** What the index needs of the block store. Blocks are known by their multihash, whatever the codec. */
 export interface PinStore {
   has(cid: CID): Promise<boolean>
+  sizeOf(cid: CID): Promise<number | undefined>
   /** Whether `has` denies the block only because its last read failed. */
   isUnreadable?(cid: CID): boolean
   /** Whether blocks are known to be lost, but not yet which. */
@@ -21,6 +22,8 @@ export interface PinStore {
   get(cid: CID): AsyncIterable<Uint8Array>
   /** Resolves when the block is durable, also when it was there. A damaged one is replaced. */
   put(cid: CID, bytes: Uint8Array, options?: { isJustRead: boolean }): Promise<unknown>
+  /** As `put`, for distinct blocks that share one sync. */
+  putRun(blocks: readonly { cid: CID; bytes: Uint8Array }[], options?: { isJustRead: boolean }): Promise<void>
   delete(cid: CID): Promise<void>
   /** The total size of all blocks. Without this method, no room is made for a pin. */
   usedBytes?(): Promise<number>
@@ -66,6 +69,8 @@ export interface PinWalkOptions {
   mode: PinMode
   /** Fetches what is missing; ends when its signal aborts. */
   get: GetBlock
+  /** Pins with the same source ask the same peers, so the `get` of one may fetch the blocks of the others. */
+  source?: string
   signal: AbortSignal
   onProgress?: (progress: PinWalkProgress) => void
 }

@@ -1,8 +1,11 @@
 import type { CID } from 'multiformats/cid'
 import { codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import type { Sublevel } from '../../../base/storage/sublevel.ts'
 import type { VerifyRow } from '../schemas.ts'
 import { PAGE_ROWS } from './constants.ts'
 import type { Leases } from './leases.ts'
+import { beginAfter, keysOf } from './pages.ts'
+import * as rows from './records.ts'
 import type { PinStore, VerifyOptions } from './types.ts'
 
 export interface VerifyInit {
@@ -58,9 +61,7 @@ export async function* verifyBlocks(
 }
 
 /** Yields pages from a function that returns the page after a given item. */
-export async function* pagesOf(
-  read: (page: { after?: Uint8Array; limit: number }) => Promise<CID[]>,
-): AsyncGenerator<CID[]> {
+async function* pagesOf(read: (page: { after?: Uint8Array; limit: number }) => Promise<CID[]>): AsyncGenerator<CID[]> {
   let page = await read({ limit: PAGE_ROWS })
   while (page.length > 0) {
     yield page
@@ -98,4 +99,23 @@ async function repair(
   } finally {
     lease.release()
   }
+}
+
+/** Yields the blocks that are counted but not stored, and then all stored ones, because reading removes a damaged block. */
+export async function* allBlocks(
+  sublevel: Sublevel,
+  store: PinStore,
+  isStored: (cid: CID) => Promise<boolean>,
+): AsyncGenerator<CID[]> {
+  const counted = pagesOf(async ({ after, limit }) => {
+    const all = rows.allCounts()
+    const range = after === undefined ? all : beginAfter(all, rows.countKey(after))
+    return (await keysOf(sublevel, { ...range, limit })).map((key) => rows.cidOf(rows.keyEnd(key)))
+  })
+  for await (const page of counted) {
+    const lost: CID[] = []
+    for (const cid of page) if (!(await isStored(cid))) lost.push(cid)
+    yield lost
+  }
+  yield* pagesOf(async (page) => (await store.list(page)).map(({ cid }) => cid))
 }

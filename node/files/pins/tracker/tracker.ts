@@ -247,6 +247,7 @@ export class Tracker {
         (problem) => (running.problem = problem),
         () => (running.movedAt = this.#now()),
       ),
+      source: `${pin.origins} ${pin.members}`,
       signal: running.controller.signal,
       onProgress: (progress) => {
         if (progress.blocks !== running.progress?.blocks) {
