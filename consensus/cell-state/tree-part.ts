@@ -34,6 +34,10 @@ export class Part {
   #pending: Pending | undefined
   #fold: Fold | undefined
   #isSealed = false
+  /** The last search, because a key is usually read just before it is written. */
+  #sought: string | undefined
+  #found: Change | undefined
+  #isBelow = false
 
   constructor(top: TreeNode | undefined, pending?: Pending) {
     this.#top = top
@@ -96,7 +100,11 @@ export class Part {
   get(key: string): Uint8Array | undefined {
     if (this.#pending === undefined) return valueIn(this.#top, key)
     const change = findChange(this.#pending.recent, key)
-    return change === undefined ? this.#pending.below.get(key) : change.value
+    const value = change === undefined ? this.#pending.below.get(key) : change.value
+    this.#sought = key
+    this.#found = change
+    this.#isBelow = change?.isBelow ?? value !== undefined
+    return value
   }
 
   rank(key: string): number {
@@ -116,13 +124,14 @@ export class Part {
       return top === this.#top ? this : new Part(top)
     }
     const { below = this, recent, changes = 0, bytes = 0 } = (this.#isSealed ? undefined : this.#pending) ?? {}
-    const old = findChange(recent, key)
-    const isBelow = old?.isBelow ?? below.get(key) !== undefined
+    const isKnown = recent !== undefined && this.#sought === key
+    const old = isKnown ? this.#found : findChange(recent, key)
+    const isBelow = isKnown ? this.#isBelow : (old?.isBelow ?? below.get(key) !== undefined)
     if (value === undefined && (old === undefined ? !isBelow : old.value === undefined)) return this
     const change = { key, value, isBelow, rankBelow: old?.rankBelow ?? -1 }
     return new Part(undefined, {
       below,
-      recent: withChange(recent, change),
+      recent: withChange(recent, change, old),
       changes: changes + Number(old === undefined),
       bytes: bytes + weightOf(change) - (old === undefined ? 0 : weightOf(old)),
     })

@@ -44,16 +44,23 @@ function balance(left: Maybe, change: Change, right: Maybe): Recent {
   return join(left, change, right)
 }
 
-export function withChange(node: Maybe, change: Change): Recent {
-  if (node === undefined || node.change.key === change.key) return join(node?.left, change, node?.right)
+/** @param old - the change of the same key, from `findChange` */
+export function withChange(node: Maybe, change: Change, old: Change | undefined): Recent {
+  if (node === undefined || node.change === old) return join(node?.left, change, node?.right)
   return change.key < node.change.key
-    ? balance(withChange(node.left, change), node.change, node.right)
-    : balance(node.left, node.change, withChange(node.right, change))
+    ? balance(withChange(node.left, change, old), node.change, node.right)
+    : balance(node.left, node.change, withChange(node.right, change, old))
 }
 
+/** Comparing keys is most of the work, so it looks for equality only at the end. */
 export function findChange(node: Maybe, key: string): Change | undefined {
-  while (node !== undefined && node.change.key !== key) node = key < node.change.key ? node.left : node.right
-  return node?.change
+  let last: Change | undefined
+  while (node !== undefined) {
+    const isBefore = key < node.change.key
+    if (!isBefore) last = node.change
+    node = isBefore ? node.left : node.right
+  }
+  return last?.key === key ? last : undefined
 }
 
 /** The keys that the changes before `key` add, less those that they delete. */
