@@ -1,5 +1,6 @@
 import { backlogOf, type State } from '../../../../consensus/cell-state/index.ts'
 import { Pause } from '../../../../protocols/shared/pause.ts'
+import { memoryLimit } from '../../../base/host/memory.ts'
 import type { StateStore } from '../state/state-store.ts'
 
 /** Changes within this time are written together, because each checkpoint hashes and writes whole blocks. */
@@ -8,11 +9,14 @@ const PACE_MS = 1000
  * A checkpoint writes some fifty times the size of a small put. So `after` this many checkpoints in a short time,
  * or while each pace brings a `burst` of changes, minor changes wait this many paces, or until this many keys have changed.
  */
-const TRICKLE = { after: 8, burst: 256, paces: 30, changes: 65_536 }
+const TRICKLE = { after: 8, burst: 256, paces: 30, changes: 131_072 }
 /** Above this much memory in unwritten nodes a checkpoint begins at once, and above twice as much entries wait. */
 const UNWRITTEN_BYTES = 12_582_912
-/** Recent values may take this many times as much, because the more a fold has, the more of them share a leaf. */
-const RECENT_SHARE = 2
+/**
+ * Recent values may take more, because the more a fold has, the more of them share a leaf. They get this share of the
+ * memory, within these bounds.
+ */
+const RECENT = { share: 1 / 64, leastBytes: 25_165_824, mostBytes: 67_108_864 }
 /** The unwritten nodes are measured each time that this many keys have changed. */
 const MEASURED_EVERY = 256
 
@@ -36,6 +40,7 @@ export class WriteBehind {
   /** The callers that wait in `settled`. While there are any, writes are not delayed. */
   #settling: { readonly upTo: number; readonly resolve: () => void }[] = []
   readonly #pause = new Pause()
+  readonly #recentBytes = Math.min(RECENT.mostBytes, Math.max(RECENT.leastBytes, RECENT.share * memoryLimit()))
   #failure: { cause: unknown } | undefined
 
   constructor(store: Pick<StateStore, 'save'>, paceMs = PACE_MS) {
@@ -62,9 +67,9 @@ export class WriteBehind {
     if (this.#unmeasured < MEASURED_EVERY) return
     this.#unmeasured = 0
     const { nodeBytes, openBytes, sealedBytes } = backlogOf(state.tree)
-    const bytes = nodeBytes + openBytes / RECENT_SHARE
-    if (bytes + sealedBytes / RECENT_SHARE > 2 * UNWRITTEN_BYTES) return this.settled()
-    this.#isDue = bytes > UNWRITTEN_BYTES
+    const fullness = nodeBytes / UNWRITTEN_BYTES + openBytes / this.#recentBytes
+    if (fullness + sealedBytes / this.#recentBytes > 2) return this.settled()
+    this.#isDue = fullness > 1
     if (this.#isDue) this.#pause.end()
   }
 

@@ -26,8 +26,10 @@ const CACHE_AGE_MS = 30_000
 const BATCH_BYTES = 1_048_576
 /** The longest time for which a walk keeps the event loop busy. */
 const TURN_MS = 5
-/** A sweep deletes and compacts this many nodes at a time. */
+/** A sweep deletes this many nodes at a time. */
 const SWEPT_AT_ONCE = 2048
+/** Each compaction also rewrites the neighbouring tables, so a sweep compacts up to this many ids at a time. */
+const COMPACTED_AT_ONCE = 65_536
 const COUNTERS_KEY = 'counters'
 /** This file names the row that a read found damaged, so that the next start finds the damage too. */
 const DAMAGED_FILE = 'DAMAGED'
@@ -221,14 +223,20 @@ export class NodeStore {
       while (at < alive.length && alive[at]! < id) at++
       return alive[at] === id
     }
+    let sparse: { from: number; to: number } | undefined
     while (from < limit) {
       signal.throwIfAborted()
-      from = await this.#sweepSome(from, limit, isAlive)
+      const { to, isSparse } = await this.#sweepSome(from, limit, isAlive)
+      if (isSparse) sparse = { from: sparse?.from ?? from, to }
+      from = to
+      if (sparse === undefined || (isSparse && to < limit && to - sparse.from < COMPACTED_AT_ONCE)) continue
+      await this.#init.database.compact(this.#blocks, keyOfId(sparse.from), keyOfId(sparse.to))
+      sparse = undefined
     }
   }
 
-  /** @returns the id with which the sweep goes on */
-  async #sweepSome(from: number, limit: number, isAlive: (id: number) => boolean): Promise<number> {
+  /** @returns the id with which the sweep goes on, and whether most nodes up to it were deleted */
+  async #sweepSome(from: number, limit: number, isAlive: (id: number) => boolean) {
     const [blocks, links, list]: [Write[], Write[], Write[]] = [[], [], []]
     let [to, count] = [limit, 0]
     for await (const [key, value] of this.#list.entries({ gte: keyOfId(from), lt: keyOfId(limit) })) {
@@ -247,14 +255,12 @@ export class NodeStore {
       count += listed.length
       if (kept.length < listed.length) list.push(kept.length > 0 ? listWrite(firstId, kept) : { type: 'del', key })
     }
-    const { database } = this.#init
-    await database.batch([
+    await this.#init.database.batch([
       { sublevel: this.#blocks, writes: blocks },
       { sublevel: this.#links, writes: links },
       { sublevel: this.#list, writes: list },
     ])
-    if (2 * blocks.length > count) await database.compact(this.#blocks, keyOfId(from), keyOfId(to))
-    return to
+    return { to, isSparse: 2 * blocks.length > count }
   }
 
   #read(rows: Sublevel, id: number): Uint8Array {

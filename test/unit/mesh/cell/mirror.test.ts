@@ -71,12 +71,12 @@ describe('cell: checkpoints of the state', () => {
     const { written, mirror } = store()
     const value = new Uint8Array(4096)
     let tree = layered(initialState().tree)
-    for (let at = 0; at < 12_000; at++) tree = set(tree, `pin/${at}`, value)
-    await mirror.push({ ...stateAt(1), tree }, 12_000, true)
+    for (let at = 0; at < 32_000; at++) tree = set(tree, `pin/${at}`, value)
+    await mirror.push({ ...stateAt(1), tree }, 32_000, true)
     expect(written, 'entries wait for the checkpoint').to.deep.equal([1])
     const clock = mock.method(Pause.prototype, 'for', () => turn())
     try {
-      for (let index = 2; index <= 8; index++) await mirror.push(stateAt(index), 16_384, true).then(() => turn())
+      for (let index = 2; index <= 8; index++) await mirror.push(stateAt(index), 32_768, true).then(() => turn())
       await mirror.settled()
       expect(written[1]).to.be.within(5, 6)
     } finally {
