@@ -98,7 +98,7 @@ function frameOf({ version, type, flag, id, length }: Frame): Buffer {
 const mostly = <T>(usual: fc.Arbitrary<T>, rare: fc.Arbitrary<T>, times: number) =>
   fc.oneof({ arbitrary: usual, weight: times }, { arbitrary: rare, weight: 1 })
 const zeroOr = (...rare: number[]) => mostly(fc.constant(0), fc.constantFrom(...rare), 40)
-const size = mostly(fc.nat(300), fc.constantFrom(0, 4095, 4096, 4097, 4108, 60_000, 130_000, 262_100), 6)
+const size = mostly(fc.nat(300), fc.constantFrom(0, 4096, 16_383, 16_384, 16_385, 16_396, 60_000, 130_000, 262_100), 6)
 const cut = mostly(fc.constant(Infinity), fc.integer({ min: 1, max: 400 }), 3)
 const frame = fc.record({
   version: mostly(fc.constant(0), fc.constant(1), 300),

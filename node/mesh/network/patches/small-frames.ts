@@ -10,7 +10,8 @@ import type { YamuxDecoder } from '../transport/yamux-decoder.ts'
 
 type Bytes = Uint8Array | Uint8ArrayList
 
-const SMALL_BYTES = 4_096
+/** The entry of a busy cell has about 11 kB. */
+const SMALL_BYTES = 16_384
 const HEADER_BYTES = 12
 const LENGTH_BYTES = 2
 const TAG_BYTES = 16
