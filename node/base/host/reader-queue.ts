@@ -2,7 +2,7 @@
 const MAX_BYTES = 4_194_304
 
 /** Holds the items of one stream until its reader takes them, so that a slow reader never delays a writer. */
-export class ReaderQueue<T> implements AsyncIterable<T[]> {
+export class ReaderQueue<T> implements AsyncIterableIterator<T[]> {
   readonly #tooSlow: () => Error
   readonly #onEnd: () => void
   readonly #signal: AbortSignal
@@ -33,20 +33,25 @@ export class ReaderQueue<T> implements AsyncIterable<T[]> {
     this.#wake = undefined
   }
 
-  /** Yields everything that has arrived since the last step. */
-  async *[Symbol.asyncIterator](): AsyncGenerator<T[]> {
-    try {
-      while (!this.#isEnded) {
-        const items = this.#items
-        this.#items = []
-        this.#bytes = 0
-        if (items.length > 0) yield items
-        else await new Promise<void>((resolve) => (this.#wake = resolve))
-      }
-      if (this.#error !== undefined) throw this.#error
-    } finally {
-      this.#end()
-    }
+  /** This is no generator, which would take more memory than the rest of a waiting queue. */
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  /** Returns everything that has arrived since the last step. The reader must await each step before the next. */
+  next(): Promise<IteratorResult<T[], undefined>> {
+    if (this.#error !== undefined) return Promise.reject(this.#error)
+    if (this.#isEnded) return this.return()
+    if (this.#items.length === 0) return new Promise<void>((resolve) => (this.#wake = resolve)).then(() => this.next())
+    const value = this.#items
+    this.#items = []
+    this.#bytes = 0
+    return Promise.resolve({ done: false, value })
+  }
+
+  async return(): Promise<IteratorResult<T[], undefined>> {
+    this.#end()
+    return { done: true, value: undefined }
   }
 
   readonly #end = (): void => {

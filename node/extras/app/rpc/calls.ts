@@ -44,8 +44,10 @@ export async function callMethod(
   if ('document' in content) return content
   const live = isEndless(route, params) ? route.live : undefined
   const source = 'rows' in content ? content.rows : content.type === EVENTS_TYPE ? eventsIn(content.chunks) : undefined
-  const items = source === undefined ? chunksOf((content as TypedBytes).chunks) : groupRows(source, live, start)
-  return { items: untilAborted(items, [caller.ended, api.stopping, controller.signal]) }
+  const signals = [caller.ended, api.stopping, controller.signal]
+  if (source === undefined) return { items: itemsOf({ bytes: '' }, (content as TypedBytes).chunks, partsOf, signals) }
+  const first = live?.resume === undefined ? { rows: [] } : { rows: [], resume: start }
+  return { items: itemsOf(first, source, grouping(live), signals) }
 }
 
 const NONE = {}
@@ -59,26 +61,49 @@ function splitUpload({ body, bodyType, ...params }: Params, usualType: string): 
   return { params, upload: { type: typeof bodyType === 'string' ? bodyType : usualType, chunks: chunks() } }
 }
 
-/** The first item is empty. It says that the stream is open, and whether it can be resumed. */
-async function* groupRows(source: AsyncIterable<unknown>, live: Live | undefined, start: object): AsyncIterable<Item> {
-  yield live?.resume === undefined ? { rows: [] } : { rows: [], resume: start }
-  let rows: unknown[] = []
-  for await (const row of source) {
-    if (live?.isMarker?.(row) !== true) rows.push(row)
-    const resume = live?.resume?.(row)
-    if (resume === undefined && live?.resume !== undefined) continue
-    yield resume === undefined ? { rows } : { rows, resume }
-    rows = []
+/**
+ * One generator does all of this, because each one takes nearly a kilobyte for as long as its stream is open.
+ *
+ * @param first - an empty item, which says that the stream is open, and whether it can be resumed
+ */
+async function* itemsOf<T>(
+  first: Item,
+  source: AsyncIterable<T>,
+  convert: (value: T) => Iterable<Item>,
+  signals: (AbortSignal | undefined)[],
+): AsyncIterable<Item> {
+  try {
+    // The handler's stream has not been read yet. Leaving before this item would not release that stream.
+    yield first
+    for await (const value of source)
+      for (const item of convert(value)) {
+        throwIfAborted(signals)
+        yield item
+      }
+  } finally {
+    throwIfAborted(signals)
   }
 }
 
-async function* chunksOf(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Item> {
-  yield { bytes: '' }
-  for await (const chunk of chunks) {
-    const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength)
-    for (let at = 0; at < bytes.length; at += MAX_CHUNK_BYTES)
-      yield { bytes: bytes.toString('base64', at, at + MAX_CHUNK_BYTES) }
+function throwIfAborted(signals: (AbortSignal | undefined)[]): void {
+  for (const signal of signals) signal?.throwIfAborted()
+}
+
+/** Returns a function that gathers rows until the stream can be resumed after one. */
+function grouping(live: Live | undefined): (row: unknown) => Item[] {
+  const rows: unknown[] = []
+  return (row) => {
+    if (live?.isMarker?.(row) !== true) rows.push(row)
+    const resume = live?.resume?.(row)
+    if (resume !== undefined) return [{ rows: rows.splice(0), resume }]
+    return live?.resume === undefined ? [{ rows: rows.splice(0) }] : []
   }
+}
+
+function* partsOf(chunk: Uint8Array): Iterable<Item> {
+  const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength)
+  for (let at = 0; at < bytes.length; at += MAX_CHUNK_BYTES)
+    yield { bytes: bytes.toString('base64', at, at + MAX_CHUNK_BYTES) }
 }
 
 /** Within the process, each chunk is one whole event or comment. */
@@ -86,20 +111,5 @@ async function* eventsIn(chunks: AsyncIterable<Uint8Array>): AsyncIterable<unkno
   for await (const chunk of chunks) {
     const [, data] = /(?:^|\n)data: ([^\n]*)/.exec(Buffer.from(chunk).toString()) ?? []
     if (data !== undefined) yield JSON.parse(data)
-  }
-}
-
-async function* untilAborted(items: AsyncIterable<Item>, signals: (AbortSignal | undefined)[]): AsyncIterable<Item> {
-  const check = (): void => signals.forEach((signal) => signal?.throwIfAborted())
-  let isFirst = true
-  try {
-    for await (const item of items) {
-      // The first item comes before the handler's stream is read. Leaving here would not release that stream.
-      if (!isFirst) check()
-      isFirst = false
-      yield item
-    }
-  } finally {
-    check()
   }
 }

@@ -1,3 +1,4 @@
+import { Converted } from '../../../../protocols/shared/converted.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import { ndjsonBatches } from '../../../base/http/answer.ts'
 import { mayAccess } from '../../../base/http/rights.ts'
@@ -19,11 +20,8 @@ export function createHandlers(topics: Topics): Handler[] {
     serve(subscribe, (call) => {
       const { params, signal, caller } = call
       const batches = topics.subscribe(params.subject, signal, (subject) => mayAccess(caller, 'topic.sub', subject))
-      async function* rows(): AsyncIterable<TopicRow[]> {
-        yield [{ type: 'subscribed', subject: params.subject }]
-        for await (const batch of batches) yield batch.map(rowOf)
-      }
-      return ndjsonBatches(call, rows())
+      const first: TopicRow[] = [{ type: 'subscribed', subject: params.subject }]
+      return ndjsonBatches(call, new Converted(batches, (batch) => [batch.map(rowOf)], [first]))
     }),
   ]
 }
