@@ -43,10 +43,10 @@ class Thread {
 
   constructor(runner: Runner, onGone: () => void) {
     this.#onGone = onGone
-    this.#worker = runner.open<Report>({
+    this.#worker = runner.open<Report[]>({
       script: beside(import.meta.url, 'worker'),
       isWatched: true,
-      onMessage: (report) => this.#receive(report),
+      onMessage: (reports) => reports.forEach((report) => this.#receive(report)),
       onEnd: ({ message, overdue }) =>
         overdue === undefined ? this.end(`the runner failed: ${message}`) : this.#evacuate(overdue),
     })

@@ -7,17 +7,20 @@ import {
   type ServerResponse,
 } from 'node:http'
 import { z } from 'zod'
+import { parserOf } from '../../../../protocols/shared/schema-parser.ts'
 import { HOP_HEADERS } from '../agents/index.ts'
 import { MAX_HEADER_BYTES } from './limits.ts'
 
 /** These would act on the gateway's other sites. */
 const SHARED_HEADERS = /^(clear-site-data|alt-svc|http2-settings)$/
 
-const head = z.object({
-  status: z.int().min(200).max(599),
-  headers: z.array(z.tuple([z.string().toLowerCase(), z.string()])),
-  length: z.int().min(0).optional(),
-})
+const parseHead = parserOf(
+  z.object({
+    status: z.int().min(200).max(599),
+    headers: z.array(z.tuple([z.string().toLowerCase(), z.string()])),
+    length: z.int().min(0).optional(),
+  }),
+)
 
 /** The page of an error holds only its status, because the reason may name code, keys or members. */
 export function refuse(outgoing: ServerResponse, status: number): void {
@@ -39,7 +42,9 @@ export function refuse(outgoing: ServerResponse, status: number): void {
  * @returns the length that the head promises
  */
 export function writeHead(outgoing: ServerResponse, args: unknown, body?: Uint8Array): number | undefined {
-  const { status, headers: pairs, length = body?.length } = head.parse(args)
+  const { data, error } = parseHead(args)
+  if (error !== undefined) throw error
+  const { status, headers: pairs, length = body?.length } = data
   const headers: OutgoingHttpHeaders = Object.assign(Object.create(null), { 'origin-agent-cluster': '?1' })
   const cookies: string[] = []
   if (pairs.reduce((sum, [name, value]) => sum + name.length + value.length + 4, 0) > MAX_HEADER_BYTES)

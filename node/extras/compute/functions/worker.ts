@@ -17,6 +17,8 @@ const GARBAGE_BYTES = 32 * 2 ** 20
 const [MAX_OPEN, MAX_OPEN_BYTES] = [256, MAX_BODY_BYTES + 2 ** 20]
 /** A request may log this many lines, and one more for each second. */
 const [MAX_LOGS, MAX_LOG_CHARS] = [100, 16_384]
+/** Passing a message to the node costs as much as a small request, so reports wait this long for those that follow. */
+const GATHER_MS = 2
 
 interface Loaded extends Program {
   web: WebNeeds
@@ -56,6 +58,24 @@ let [totalBytes, garbageBytes] = [0, 0]
 let turn: { running: Running; report: Report; deadlineMs: number; stop?: string }
 /** Each program has a lane. */
 const turns = new Turns()
+const unsent: Report[] = []
+let sendAt = Infinity
+
+/** No report waits for a thread that has nothing to do. */
+function send(report: Report): void {
+  if (unsent.push(report) > 1) return flushIfDue()
+  sendAt = performance.now() + GATHER_MS
+  setImmediate(flush)
+}
+
+function flushIfDue(): void {
+  if (performance.now() >= sendAt) flush()
+}
+
+function flush(): void {
+  sendAt = Infinity
+  if (unsent.length > 0) link.send(unsent.splice(0))
+}
 
 /** The engine cannot interrupt some of its built-in methods, so the runner watches the deadline too. */
 function setDeadline(deadlineMs: number): void {
@@ -100,6 +120,8 @@ function post(op: string, number: number, text: JSValueHandle, data: JSValueHand
 }
 
 function shouldStop(): boolean {
+  // A script that computes must not hold back the answers of earlier ones.
+  flushIfDue()
   if (cpuMs() > turn.deadlineMs) turn.stop ??= 'the request used up its processor time; raise the limit with --cpu'
   return turn.stop !== undefined
 }
@@ -160,15 +182,16 @@ function measure(instance: Instance, { limitBytes }: Running): void {
 async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Array): Promise<void> {
   const running = requests.get(id)
   const report: Report = { id, isReply, asks: [], logs: [], isDone: running === undefined }
-  if (running === undefined) return link.send(report)
+  if (running === undefined) return send(report)
   const isLoaded = running.instance !== undefined
   const earnedMs = CPU_SHARE * (performance.now() - running.began)
   turn = { running, report, deadlineMs: 0 }
   const { cpuMs: limitMs } = running.program
-  setDeadline(cpuMs() + (isLoaded ? Math.min(limitMs, running.leftMs + earnedMs) : LOAD_CPU_MS + limitMs - CPU_MS))
+  const usedMs = cpuMs()
+  setDeadline(usedMs + (isLoaded ? Math.min(limitMs, running.leftMs + earnedMs) : LOAD_CPU_MS + limitMs - CPU_MS))
   try {
     const instance = (running.instance ??= await open(running.program))
-    const began = cpuMs()
+    const began = isLoaded ? usedMs : cpuMs()
     await drive(instance, event, bytes)
     await drive(instance, {})
     running.leftMs -= Math.max(0, cpuMs() - began - (isLoaded ? 0 : LOAD_CPU_MS))
@@ -183,7 +206,7 @@ async function step(id: number, isReply: boolean, event: object, bytes?: Uint8Ar
   if (turn.stop !== undefined) Object.assign(report, { isDone: true, asks: [], failure: turn.stop })
   if (report.isDone) release(running, turn.stop === undefined)
   if (isReply || report.isDone || report.failure !== undefined || report.asks.length + report.logs.length > 0)
-    link.send(report)
+    send(report)
 }
 
 async function start({ id, key, request, now, limitBytes }: Order & { type: 'start' }): Promise<void> {

@@ -33,3 +33,24 @@ describe('a function in a built-in method that QuickJS cannot interrupt', () => 
     expect(await run('ok')).to.equal('whole')
   })
 })
+
+describe('a function that computes for a long time', () => {
+  const pool = new Pool(Date.now)
+  after(() => pool.stop())
+
+  it('does not hold back the answer to the request before it', async () => {
+    const source = `export default { fetch({ url }) { while (url.endsWith('loop')); return new Response('') } }`
+    const script = { main: 'main.js', files: { 'main.js': source } }
+    const program = programOf('key', { script, env: {}, secrets: {}, cpuMs: 30_000 })
+    const run = (path: string) =>
+      new Promise((resolve) => {
+        const head = { method: 'GET', url: `http://f/${path}`, headers: [], hasBody: false }
+        pool.start('f', program, head, ({ isDone }) => isDone && resolve(path))
+      })
+    await run('first')
+    const [quick, loop] = [run('quick'), run('loop')]
+    await quick
+    // Held back, the two reports would have arrived together.
+    expect(await Promise.race([loop, 'still running'])).to.equal('still running')
+  })
+})
