@@ -7,6 +7,7 @@ import {
   MAX_CID_BYTES,
   MAX_FRAME_BYTES,
   MAX_HEADER_BYTES,
+  MAX_TAKES,
   MAX_WANTS,
   PUSH_WINDOW_BLOCKS,
 } from './constants.ts'
@@ -15,16 +16,19 @@ const LENGTH_BYTES = 4
 
 const cid = bytes(4, MAX_CID_BYTES)
 const cids = z.array(cid).max(MAX_WANTS)
+const takes = z.array(cid).max(MAX_TAKES)
 const sized = z.array(z.strictObject({ cid, size: z.int().min(0).max(MAX_BLOCK_BYTES) }))
 
 const requestHeader = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('want'), cids, cancel: cids }),
   z.strictObject({ type: z.literal('push'), blocks: sized.min(1).max(MAX_WANTS) }),
+  z.strictObject({ type: z.literal('take'), from: z.string().max(128), cids: takes.min(1) }),
 ])
 
 const answerHeader = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('blocks'), blocks: sized.max(MAX_WANTS), absent: cids }),
   z.strictObject({ type: z.literal('stored'), cids: z.array(cid).min(1).max(PUSH_WINDOW_BLOCKS) }),
+  z.strictObject({ type: z.literal('taken'), cids: takes, absent: takes }),
   refused,
 ])
 

@@ -29,6 +29,8 @@ export const PUSH_WINDOW_BYTES = 4_194_304
 /** While so many pushed bytes of all streams wait for the store, no stream is read. */
 export const MAX_UNSTORED_PUSHED_BYTES = 67_108_864
 export const PUSH_WINDOW_BLOCKS = 1_024
+/** The blocks that a member was told to take from others and has not answered, on one stream. */
+export const MAX_TAKES = 256
 export const MAX_PUSH_STREAMS_PER_PEER = 2
 export const MAX_PUSH_STREAMS = 16
 /**

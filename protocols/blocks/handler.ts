@@ -4,6 +4,7 @@ import { anySignal } from '../shared/any-signal.ts'
 import { closing } from '../shared/closing.ts'
 import { CodedError, codeOf, messageOf } from '../shared/errors.ts'
 import { readFrames } from '../shared/frames.ts'
+import { memberId } from '../shared/peer-id.ts'
 import { Semaphore } from '../shared/semaphore.ts'
 import { createPace, type Pace } from '../shared/token-bucket.ts'
 import { reject, type Verdict } from '../shared/verdict.ts'
@@ -13,7 +14,7 @@ import { requestCodec, type Request } from './codec.ts'
 import * as limits from './constants.ts'
 import { refuse } from './frame-stream.ts'
 import { Leases } from './leases.ts'
-import { servePush, type Lease, type PushSink } from './serve-push.ts'
+import { servePush, type Lease, type PushSink, type TakeBlocks } from './serve-push.ts'
 import { serveWants, type BlockSource, type Served } from './serve-wants.ts'
 import { unlessSilent } from './silence.ts'
 
@@ -26,6 +27,7 @@ export interface BlocksHandlerInit {
   lanes?: { protocols: string[]; wrap(stream: Stream, connection: Connection): Stream } | undefined
   source: BlockSource
   sink: PushSink
+  take?: TakeBlocks<PeerId>
   /** Whether the peer may store blocks here: a full or light member of this node's cell. */
   mayPush(peer: PeerId): boolean
   /** Throws if the peer's own limits forbid it to store blocks. */
@@ -148,10 +150,30 @@ class Handler implements BlocksHandler {
     this.#init.authorizePush?.(peer)
     if (!this.#init.mayPush(peer))
       throw new CodedError('E_BLOCKS_STRANGER', 'only members of the cell store blocks here')
+    const take: TakeBlocks<string> = (from, cids, signal) => this.#take(peer, parsePeer(from), cids, signal)
     const admitted = await this.#pushes.run(served.peer, () =>
-      this.#leases.run(served.peer, (lease) => servePush(served, { sink: this.#init.sink, lease, room: this.#pushed })),
+      this.#leases.run(served.peer, (lease) =>
+        servePush(served, { sink: this.#init.sink, lease, take, room: this.#pushed }),
+      ),
     )
     if (admitted === undefined) throw busy()
+  }
+
+  /**
+   * This node fetches with its own rights, and the answer tells that a block exists. It therefore fetches only for a
+   * pusher that may read every block, and only from a member that could have pushed the blocks itself.
+   */
+  async #take(pusher: PeerId, from: PeerId, cids: readonly CID[], signal: AbortSignal): Promise<ReadonlySet<CID>> {
+    const isAllowed = this.#init.filterFor?.(pusher) === undefined && this.#init.mayPush(from)
+    return (isAllowed ? this.#init.take?.(from, cids, signal) : undefined) ?? new Set()
+  }
+}
+
+function parsePeer(text: string): PeerId {
+  try {
+    return memberId(text)
+  } catch (cause) {
+    throw new CodedError('E_BLOCKS_PROTOCOL', 'not a peer ID', { cause })
   }
 }
 

@@ -5,9 +5,10 @@ import { CodedError } from '../shared/errors.ts'
 import { readFrames } from '../shared/frames.ts'
 import { keyOf } from '../shared/key-of.ts'
 import { openError, type BlocksClientInit } from './client.ts'
-import { answerCodec, requestCodec } from './codec.ts'
+import { answerCodec, requestCodec, type Request } from './codec.ts'
 import { MAX_FRAME_BYTES, OPEN_TIMEOUT_MS, PUSH_WINDOW_BLOCKS, STALL_MS } from './constants.ts'
-import { pushWindowOf, writeFrame } from './frame-stream.ts'
+import { pushWindowOf, sendFrame, writeFrame } from './frame-stream.ts'
+import { Takes } from './takes.ts'
 
 /** Blocks on their way to one member. */
 export interface Push {
@@ -19,6 +20,14 @@ export interface Push {
    * then no further block goes there
    */
   push(cid: CID, bytes: Uint8Array): Promise<void>
+  /** Whether the protocol of the stream has `take`. */
+  readonly canTake: boolean
+  /**
+   * Tells the member to fetch a block from another member, which has it already. `finish` does not wait for this.
+   *
+   * @returns whether the block is durable there. It never throws, and the block may be pushed at any time instead.
+   */
+  take(cid: CID, from: string): Promise<boolean>
   /** Resolves when another block fits into the window. @throws as `push` */
   room(): Promise<void>
   /** Waits for what was pushed, and closes. The member holds the blocks for ten minutes more. @throws as `push` */
@@ -47,7 +56,9 @@ interface Sent {
 }
 
 class PushStream implements Push {
+  readonly canTake: boolean
   readonly #stream: Stream
+  readonly #takes = new Takes((request) => this.#sendAtOnce(request))
   readonly #sent = new Map<string, Sent>()
   readonly #ended = new AbortController()
   readonly #reading: Promise<void>
@@ -59,7 +70,8 @@ class PushStream implements Push {
   #opening = Promise.withResolvers<void>()
   #turn: Promise<void> = Promise.resolve()
 
-  constructor(stream: Stream, signal: AbortSignal) {
+  constructor(stream: Stream & { hasTakes?: boolean }, signal: AbortSignal) {
+    this.canTake = stream.hasTakes === true
     this.#stream = stream
     this.#signal = signal
     this.#onAbort = () => this.abort(new CodedError('E_ABORTED', 'cancelled', { cause: signal.reason }))
@@ -79,6 +91,10 @@ class PushStream implements Push {
     this.#turn = this.#turn.then(() => this.#send(cid, bytes)).catch((error: unknown) => this.#end(asError(error)))
     // The caller may free the bytes next, so an acknowledgement that comes too early does not count before they have left.
     await Promise.all([sent.result.promise, this.#turn])
+  }
+
+  async take(cid: CID, from: string): Promise<boolean> {
+    return this.canTake && this.#takes.add(cid, from)
   }
 
   async room(): Promise<void> {
@@ -109,6 +125,15 @@ class PushStream implements Push {
     await writeFrame(this.#stream, frame, this.#ended.signal)
   }
 
+  /** What waits to be sent in this way is bounded by MAX_TAKES. */
+  #sendAtOnce(request: Request): void {
+    try {
+      sendFrame(this.#stream, requestCodec.encode(request))
+    } catch (error) {
+      this.#end(asError(error))
+    }
+  }
+
   #fits(bytes: number): boolean {
     return this.#bytes + bytes <= pushWindowOf(this.#stream) && this.#unacknowledged < PUSH_WINDOW_BLOCKS
   }
@@ -129,8 +154,9 @@ class PushStream implements Push {
       for await (const frame of readFrames(this.#stream, { maxFrameBytes: MAX_FRAME_BYTES })) {
         const answer = answerCodec.decode(frame)
         if (answer.type === 'refused') throw new CodedError(answer.code, answer.message)
-        if (answer.type !== 'stored') throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer answered a push with blocks')
-        for (const cid of answer.cids) this.#onStored(cid)
+        if (answer.type === 'blocks') throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer answered a push with blocks')
+        if (answer.type === 'taken') this.#takes.answer(answer)
+        else for (const cid of answer.cids) this.#onStored(cid)
       }
       this.#end(new CodedError('E_STREAM_CLOSED', 'the member closed the stream'))
     } catch (error) {
@@ -156,6 +182,7 @@ class PushStream implements Push {
     this.#ended.abort(error)
     for (const { result } of this.#sent.values()) result.reject(error)
     this.#sent.clear()
+    this.#takes.end()
     this.#opening.resolve()
   }
 }

@@ -3,7 +3,7 @@ import { CodedError } from '../shared/errors.ts'
 import { Semaphore } from '../shared/semaphore.ts'
 import { unlessAborted } from '../shared/unless-aborted.ts'
 import { answerCodec, type Block, type Request } from './codec.ts'
-import { MAX_PUSHED_BLOCKS, PUSH_IDLE_MS, PUSH_WINDOW_BLOCKS } from './constants.ts'
+import { MAX_PUSHED_BLOCKS, MAX_TAKES, PUSH_IDLE_MS, PUSH_WINDOW_BLOCKS } from './constants.ts'
 import { pushWindowOf, writeFrame } from './frame-stream.ts'
 import { parseCid, type Served } from './serve-wants.ts'
 import { unlessSilent } from './silence.ts'
@@ -22,9 +22,14 @@ export interface PushSink {
   put(cid: CID, bytes: Uint8Array): Promise<void>
 }
 
+/** Fetches blocks from another member. @returns those that are durable here */
+export type TakeBlocks<Peer> = (from: Peer, cids: readonly CID[], signal: AbortSignal) => Promise<ReadonlySet<CID>>
+
 interface PushService {
   sink: PushSink
   lease: Lease
+  /** Without this, no block is taken from another member. */
+  take?: TakeBlocks<string>
   /** The bytes that wait for the sink, of all pushes together. */
   room?: Semaphore
   idleMs?: number
@@ -39,14 +44,18 @@ interface PushService {
  */
 export async function servePush(
   served: Served,
-  { sink, lease, room = new Semaphore(Infinity), idleMs = PUSH_IDLE_MS }: PushService,
+  { sink, lease, take, room = new Semaphore(Infinity), idleMs = PUSH_IDLE_MS }: PushService,
 ): Promise<CID | undefined> {
   const push = new Push(served, sink, lease)
   const next = (): Promise<Request | undefined> =>
     push.unlessFailed(unlessSilent(served.next(), served.stream, idleMs, stalled))
   for (let request = await next(); request !== undefined; request = await next()) {
-    if (request.type !== 'push')
+    if (request.type === 'want')
       throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer requested blocks on a stream for a push')
+    if (request.type === 'take') {
+      push.take(request, take)
+      continue
+    }
     const bytes = request.blocks.reduce((sum, block) => sum + block.bytes.byteLength, 0)
     await room.take(served.signal, bytes)
     const stored: Promise<void>[] = []
@@ -72,6 +81,7 @@ class Push {
   #acknowledging: Promise<void> | undefined
   #bytes = 0
   #blocks = 0
+  #takes = 0
   #total = 0
   /** Aborts with the error if storing or acknowledging fails. */
   readonly #failed = new AbortController()
@@ -98,6 +108,14 @@ class Push {
     return writing.finally(() => this.#writing.delete(writing))
   }
 
+  take(request: Extract<Request, { type: 'take' }>, take: PushService['take']): void {
+    const cids = request.cids.map((cid) => parseCid(Uint8Array.from(cid)))
+    this.#countTotal(cids.length)
+    if ((this.#takes += cids.length) > MAX_TAKES)
+      throw new CodedError('E_BLOCKS_LIMIT', 'the peer named more blocks to take than the window allows')
+    this.#take(request.from, cids, take).catch((error: unknown) => this.#failed.abort(error))
+  }
+
   async settled(): Promise<void> {
     const all = async (): Promise<void> => {
       await Promise.all(this.#writing)
@@ -109,11 +127,26 @@ class Push {
   #count({ bytes }: Block): void {
     this.#bytes += bytes.byteLength
     this.#blocks++
-    if (++this.#total > MAX_PUSHED_BLOCKS)
-      throw new CodedError('E_BLOCKS_BUSY', 'the push has reached its limit, so the rest will be fetched')
+    this.#countTotal(1)
     if (this.#bytes > pushWindowOf(this.#served.stream) || this.#blocks > PUSH_WINDOW_BLOCKS) {
       throw new CodedError('E_BLOCKS_LIMIT', 'the peer pushed more unacknowledged data than the window allows')
     }
+  }
+
+  #countTotal(blocks: number): void {
+    if ((this.#total += blocks) > MAX_PUSHED_BLOCKS)
+      throw new CodedError('E_BLOCKS_BUSY', 'the push has reached its limit, so the rest will be fetched')
+  }
+
+  /** The end of the stream ends the fetch, and the push does not wait for it. */
+  async #take(from: string, cids: CID[], take: PushService['take']): Promise<void> {
+    const { stream, signal } = this.#served
+    await Promise.all(cids.map(async (cid) => this.#lease.add(cid)))
+    const taken = await take?.(from, cids, signal)
+    const { cids: stored = [], absent = [] } = Object.groupBy(cids, (cid) => (taken?.has(cid) ? 'cids' : 'absent'))
+    const answer = { cids: stored.map(({ bytes }) => bytes), absent: absent.map(({ bytes }) => bytes) }
+    this.#takes -= cids.length
+    await writeFrame(stream, answerCodec.encode({ type: 'taken', ...answer }), signal)
   }
 
   async #store(cid: CID, block: Block): Promise<void> {

@@ -182,7 +182,7 @@ export class WantStream {
 
   #onAnswer(answer: Answer): void {
     if (answer.type === 'refused') throw new CodedError(answer.code, answer.message)
-    if (answer.type === 'stored')
+    if (answer.type !== 'blocks')
       throw new CodedError('E_BLOCKS_PROTOCOL', 'the peer sent an unexpected answer to a push')
     for (const block of answer.blocks) this.#onBlock(block)
     for (const cid of answer.absent) this.#onAbsent(cid)

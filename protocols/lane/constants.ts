@@ -1,4 +1,4 @@
-/** The newest comes first. It differs only in the window of a push (protocols/blocks/spec.md). */
+/** The newest comes first. It differs only in the window and the takes of a push (protocols/blocks/spec.md). */
 export const LANE_PROTOCOLS = ['/kairos/lane/1.1.0', '/kairos/lane/1.0.0']
 /** The window of a push on the newest one. */
 export const PUSH_WINDOW_BYTES = 33_554_432

@@ -16,6 +16,8 @@ import type { Service } from '../../base/host/service.ts'
 import { createLanes } from '../../mesh/network/index.ts'
 import { POOLED_FROM_BYTES } from './blocks/hashes.ts'
 import { matches, type BlockStore } from './blocks/index.ts'
+import { isLarge } from './blocks/large-records.ts'
+import type { StoredRun } from './dag.ts'
 
 /** What other members may do with the blocks of this node. */
 export interface MemberPorts {
@@ -69,12 +71,26 @@ async function readToSend(store: BlockStore, cid: CID, log: Logger): Promise<Uin
   }
 }
 
+/** A large block that was here already counts too. It is read, because a push would have replaced a damaged one. */
+async function findTaken(store: BlockStore, cids: readonly CID[], run: StoredRun): Promise<Set<CID>> {
+  const taken = new Set(run.keys())
+  for (const cid of cids) {
+    if (taken.has(cid) || !isLarge((await store.sizeOf(cid)) ?? 0)) continue
+    const bytes = await store.borrow(cid).catch(() => undefined)
+    if (bytes === undefined) continue
+    freeBuffer(bytes)
+    taken.add(cid)
+  }
+  return taken
+}
+
 /** The client and the server of our block protocol, on this node's store. */
 export function createBlockService(init: {
   libp2p: Libp2p
   store: BlockStore
   members: MemberPorts | undefined
   isPinned: (cid: CID) => Promise<boolean>
+  storeRun: (from: PeerId, cids: readonly CID[], signal: AbortSignal) => Promise<StoredRun>
   onServed?: (bytes: number) => void
   log: ComponentLogger
 }): BlockService {
@@ -103,6 +119,7 @@ export function createBlockService(init: {
         freeBuffer(bytes)
       },
     },
+    take: (from, cids, signal) => init.storeRun(from, cids, signal).then((run) => findTaken(store, cids, run)),
     mayPush: (peer) => members.mayPush(peer),
     authorizePush: (peer) => members.authorizePush?.(peer),
     filterFor: (peer) => members.filterFor?.(peer),

@@ -176,6 +176,7 @@ class ContentService implements Content {
       libp2p,
       store: this.#store,
       isPinned: (cid) => this.local.isPinned(cid),
+      storeRun: (from, cids, signal) => this.fetching({ holders: [from] }).storeRun!(cids, signal),
       onServed: (bytes) => (this.servedBytes += bytes),
       members: members && { ...members, filterFor, lease: () => this.local.hold() },
       log,

@@ -1,20 +1,16 @@
-import type { PeerId } from '@libp2p/interface'
-import { peerIdFromString } from '@libp2p/peer-id'
 import type { CID } from 'multiformats/cid'
-import type { Push } from '../../../../protocols/blocks/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
-import type { Content, AddEntry, AddRow } from '../../content/index.ts'
+import type { AddEntry, AddRow } from '../../content/index.ts'
 import type { AddPinRow, PinDocument, PinOptions, PinWait } from '../schemas.ts'
-import { whileReading } from '../../../base/host/block-buffers.ts'
 import type { Parts } from '../../../base/host/node-context.ts'
 import type { Asker } from '../../../base/http/caller.ts'
-import type { Log } from '../../../base/telemetry/log.ts'
 import type { PinService } from '../open.ts'
 import { NO_PINS } from '../unavailable.ts'
 import { waitForCopy } from '../copies/until-held.ts'
 import { pinCidOfText } from '../documents.ts'
 import { isCellAway } from '../errands.ts'
 import { untilPinned } from '../wait.ts'
+import { Pushes } from './pushes.ts'
 import { Roots } from './roots.ts'
 import { WITHOUT_PIN } from './add-route.ts'
 import type { PinningAddOptions, PinningContentOperations } from '../types.ts'
@@ -173,59 +169,4 @@ function requireDeferrable(error: unknown, options: PinOptions, refusals: Pinnin
 function withHint(error: unknown, hint: string): CodedError {
   const known = error instanceof CodedError && error.hint !== undefined ? `${error.hint}; ` : ''
   return new CodedError(codeOf(error), messageOf(error), { hint: known + hint, cause: error })
-}
-
-/** Copies of one `add` on their way to several members. */
-class Pushes {
-  readonly #content: Content
-  readonly #log: Log
-  readonly #open = new Map<string, Push>()
-
-  constructor(content: Content, log: Log) {
-    this.#content = content
-    this.#log = log
-  }
-
-  has(peerId: string): boolean {
-    return this.#open.has(peerId)
-  }
-
-  async open(peerIds: readonly string[], signal: AbortSignal): Promise<void> {
-    await Promise.all(
-      peerIds.map(async (peerId) => {
-        const peer: PeerId = peerIdFromString(peerId)
-        try {
-          this.#open.set(peerId, await this.#content.pushTo(peer, signal))
-        } catch (error) {
-          this.#gaveUp(peerId, error)
-        }
-      }),
-    )
-  }
-
-  /** Waits until the slowest member has room, so that blocks are not made faster than they are taken. */
-  async push(cid: CID, bytes: Uint8Array): Promise<void> {
-    await Promise.all(
-      [...this.#open].map(async ([peerId, push]) => {
-        const failed = (error: unknown): void => this.#gaveUp(peerId, error)
-        whileReading([bytes], () => push.push(cid, bytes)).catch(failed)
-        await push.room().catch(failed)
-      }),
-    )
-  }
-
-  async finish(): Promise<void> {
-    await Promise.all(
-      [...this.#open].map(([peerId, push]) => push.finish().catch((error: unknown) => this.#gaveUp(peerId, error))),
-    )
-  }
-
-  abort(): void {
-    for (const push of this.#open.values()) push.abort(new Error('the add has ended'))
-  }
-
-  #gaveUp(peerId: string, error: unknown): void {
-    if (!this.#open.delete(peerId)) return
-    this.#log.info('blocks were not pushed to a member, which fetches them later', { peerId, reason: messageOf(error) })
-  }
 }

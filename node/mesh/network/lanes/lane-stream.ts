@@ -21,6 +21,7 @@ export type LaneSource =
 /** A stream of blocks that begins on libp2p and moves to a lane. Each `send` must hand it whole frames. */
 export class LaneStream extends AbstractStream implements FramedStream {
   readonly pushWindowBytes = this.protocol === LANE_PROTOCOLS[0] ? PUSH_WINDOW_BYTES : undefined
+  readonly hasTakes = this.protocol === LANE_PROTOCOLS[0]
   readonly #inner: Stream
   readonly #source: LaneSource
   readonly #closed = new AbortController()

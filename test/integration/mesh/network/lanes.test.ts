@@ -187,7 +187,7 @@ describe('lanes for blocks', () => {
       const push = await openPush(dialler.open, listener.network.libp2p.peerId, patience())
       const pushed = (await randomBlocks(windowMib + 2, MIB)).map(({ cid, bytes }) => push.push(cid, bytes))
       await until(() => listener.state.pushed >= windowMib)
-      expect(listener.state.pushed).to.equal(windowMib)
+      expect([listener.state.pushed, push.canTake]).to.deep.equal([windowMib, windowMib === 32])
       disk.resolve()
       await Promise.all(pushed)
       await push.finish()
