@@ -13,6 +13,7 @@ export interface StatusLine {
 
 /** Counts bytes on a line of status. */
 export interface Progress extends Pick<StatusLine, 'clear'> {
+  add(bytes: number): void
   /** Counts what passes through. */
   count(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>
 }
@@ -45,11 +46,15 @@ export function createProgress(io: Io, what: string): Progress {
   const started = performance.now()
   let bytes = 0
   const text = () => `${what} ${humanSize(bytes)}, ${humanSize(rate(bytes, started))}/s`
+  const add = (more: number): void => {
+    bytes += more
+    line.show(text)
+  }
   return {
+    add,
     async *count(chunks) {
       for await (const chunk of chunks) {
-        bytes += chunk.length
-        line.show(text)
+        add(chunk.length)
         yield chunk
       }
     },

@@ -1,16 +1,22 @@
-import { mkdirSync, renameSync, symlinkSync } from 'node:fs'
+import { mkdirSync, renameSync, statSync, symlinkSync } from 'node:fs'
 import { readdir, realpath } from 'node:fs/promises'
-import { join, sep } from 'node:path'
+import { dirname, join, resolve, sep } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { clearLeftovers, isTemporaryName } from '../../base/cli/leftovers.ts'
 import { createTemporary, createWhole, refuseExisting } from '../../base/cli/output.ts'
 import { decodeName, encodeName } from './file-names.ts'
 import { LocalTree, parentOf } from './local-tree.ts'
 import { restoreAttributes, type Restored } from './restore-attributes.ts'
+import { identityOf, PLACED_STEP_BYTES } from './tar/placed.ts'
 import { readTar } from './tar/read.ts'
 import type { TarEntry } from './tar/write.ts'
 import { shareEventLoop } from './turns.ts'
 import { writeSparse } from './write-file.ts'
+
+/** A function gets the parameters with which the node of this machine may place large files itself. */
+export type Archive =
+  | AsyncIterable<Uint8Array>
+  | ((offer: { into: string; intoId: string }) => AsyncIterable<Uint8Array>)
 
 export interface ExtractOptions {
   /** As for `writeSparse`. */
@@ -20,6 +26,8 @@ export interface ExtractOptions {
   /** What to do about a target that exists. */
   hint?: string
   onEntry?(below: string, entry: Omit<TarEntry, 'path' | 'content'>): void
+  /** Counts the bytes that the node writes itself. */
+  onPlaced?(bytes: number): void
   /** Called when all files are written, before anybody else can see them. */
   onUnpacked?(tree: LocalTree): Promise<void>
 }
@@ -30,11 +38,7 @@ export interface ExtractOptions {
  *
  * @throws {CodedError} E_EXISTS; E_TAR for an entry that lies elsewhere
  */
-export async function extractTar(
-  archive: AsyncIterable<Uint8Array>,
-  target: string,
-  options: ExtractOptions = {},
-): Promise<void> {
+export async function extractTar(archive: Archive, target: string, options: ExtractOptions = {}): Promise<void> {
   const directories: Restored[] = []
   if (!(await isEmptyDirectory(target))) {
     await refuseExisting(target, options.hint)
@@ -72,10 +76,10 @@ export function checkSeparator(path: string): void {
 }
 
 async function unpack(
-  archive: AsyncIterable<Uint8Array>,
+  archive: Archive,
   place: string,
   directories: Restored[],
-  { mayBlock = false, isPrivate, onEntry, onUnpacked }: ExtractOptions,
+  { mayBlock = false, isPrivate, onEntry, onPlaced, onUnpacked }: ExtractOptions,
   onFile?: () => Promise<void>,
 ): Promise<void> {
   using tree = new LocalTree(place)
@@ -84,7 +88,11 @@ async function unpack(
   let root: string | undefined
   const made = new Set<string>()
   const [links, others]: [Restored[], Restored[]] = [[], []]
-  for await (const { path, content, ...entry } of readTar(archive, false, Infinity)) {
+  const into = resolve(dirname(place))
+  const isOffered = typeof archive === 'function'
+  const chunks = isOffered ? archive({ into, intoId: identityOf(statSync(into, { bigint: true })) }) : archive
+  let placedCount = 0
+  for await (const { path, content, placedBytes, ...entry } of readTar(chunks, false, Infinity)) {
     await yieldTurn()
     root ??= path
     if (path !== root && !path.startsWith(`${root}/`))
@@ -104,6 +112,10 @@ async function unpack(
       // A private directory is private from the start.
       mkdirSync(tree.at(below), { mode: ((entry.mode ?? allowed) & 0o777) | 0o700 })
       made.add(below)
+    } else if (isOffered && placedBytes !== undefined) {
+      for await (const steps of content!) onPlaced?.(steps.length * PLACED_STEP_BYTES)
+      renameSync(join(into, String(placedCount++)), tree.at(below))
+      entry.size = placedBytes
     } else await writeSparse(tree.at(below), { size: entry.size, content }, allowed & 0o666, mayBlock)
     if ((entry.mode ?? entry.mtime) !== undefined)
       (entry.type === 'directory' ? directories : others).push([below, entry])

@@ -27,10 +27,14 @@ export function create(node: NodeContext): RunningFeature {
       serve(route.readContent, async ({ params: { path, at, ...range }, asker, isForSending }) =>
         content.cat(await versionAt(path, at, asker), { ...range, isForSending }, asker),
       ),
-      serve(route.getContent, async ({ params: { path: asked, at, car, name, cids = false }, asker, isForSending }) => {
+      serve(route.getContent, async (call) => {
+        const { params, asker, isForSending } = call
+        const { path: asked, at, car, name, cids = false } = params
         const path = await versionAt(asked, at, asker)
         if (car) return { type: CAR_TYPE, chunks: content.car(path, asker, { isForSending }) }
-        const entries = asTarEntries(content.walk(path, asker, { isForSending }), asked, name)
+        const all = asTarEntries(content.walk(path, asker, { isForSending }), asked, name)
+        const entries =
+          params.into === undefined ? all : (await import('./placed-files.ts')).placeLargeFiles(all, params, call)
         return { type: TAR_TYPE, chunks: writeTar(entries, { isPrivate: true, hasCids: cids }) }
       }),
       serve(route.listDirectory, async (call) => {

@@ -42,6 +42,12 @@ export const getContent = defineRoute({
       .exactOptional()
       .describe('The name of the root in the tar archive; the default is the end of the path'),
     cids: z.boolean().exactOptional().describe('Give each entry’s CID in a pax comment'),
+    into: z
+      .string()
+      .max(4096)
+      .exactOptional()
+      .describe('A private directory in which the node may place large files; only for the owner on the Unix socket'),
+    intoId: z.string().max(41).exactOptional().describe('The device and the inode of that directory, as DEVICE:INODE'),
     stale,
   }),
   answers: { bytes: [TAR_TYPE, CAR_TYPE] },

@@ -22,11 +22,21 @@ export async function writeSparse(
   mode: number,
   mayBlock: boolean | 'always',
 ): Promise<void> {
-  const fd = openSync(path, 'wx', mode)
   const blocks = mayBlock === 'always' || (mayBlock && file.size <= SMALL_FILE_BYTES)
+  for await (const _ of writingSparse(path, file.content, mode, blocks)) continue
+}
+
+/** As `writeSparse`. Yields each chunk when it is written. */
+export async function* writingSparse(
+  path: string | Buffer,
+  content: NewFile['content'],
+  mode: number,
+  blocks: boolean,
+): AsyncGenerator<Uint8Array> {
+  const fd = openSync(path, 'wx', mode)
   try {
     let [offset, end] = [0, 0]
-    for await (const chunk of file.content ?? []) {
+    for await (const chunk of content ?? []) {
       for (let [from, to] of dataIn(chunk, offset)) {
         while (from < to) {
           const part = [fd, chunk, from, to - from, offset + from] as const
@@ -35,6 +45,7 @@ export async function writeSparse(
         end = offset + to
       }
       offset += chunk.length
+      yield chunk
     }
     if (end < offset) ftruncateSync(fd, offset)
   } catch (error) {

@@ -1,12 +1,12 @@
 import { contentPath } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
-import { createClient, type Client } from '../../base/cli/client.ts'
+import { createClient, preferSocket, type Client } from '../../base/cli/client.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { atFlag, contentToRead } from '../pins/index.ts'
 import { getContent, readContent } from '../content/index.ts'
 import { isPipeOrDevice, isStdout, writeOutput } from '../../base/cli/output.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
-import { createProgress, createStatusLine } from '../../base/cli/progress.ts'
+import { createProgress, createStatusLine, type Progress } from '../../base/cli/progress.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { EXIT } from '../../base/host/error-kinds.ts'
@@ -45,16 +45,10 @@ export const register: Register = (program, io) => {
       if (update)
         return updateCopy(io, client, { stored: path, target, from: from && (await contentToRead(client, io, from)) })
       const progress = createProgress(io, 'received')
-      const archive = () =>
-        progress.count(client.bytes(getContent, { path, car, cids: !car || undefined }, { isLent: !car }))
-      if (car !== undefined) await writeOutput(io, target, archive())
+      if (car !== undefined) await writeOutput(io, target, progress.count(client.bytes(getContent, { path, car })))
       else if (isStdout(target) || (await isPipeOrDevice(target)))
         await writeOutput(io, target, progress.count(fileOrTar(client, path)))
-      else
-        await getTree(keeperOf(io), archive(), target, {
-          mayBlock: 'always',
-          hint: 'choose another place with -o, or bring it to this version with --update',
-        })
+      else await save(io, path, target, progress)
       progress.clear()
       if (!isStdout(target)) await io.document({ path, output: target }, () => `saved to ${printable(target)}`)
     })
@@ -65,6 +59,18 @@ export const register: Register = (program, io) => {
     'kairos get @survey -o survey --update',
     `kairos get ${cid} --car -o docs.car`,
   )
+}
+
+async function save(io: Io, path: string, target: string, progress: Progress): Promise<void> {
+  await preferSocket(io, (client, isOnSocket) => {
+    const archive = (offer = {}) =>
+      progress.count(client.bytes(getContent, { path, cids: true, ...offer }, { isLent: true }))
+    return getTree(keeperOf(io), isOnSocket && io.peer === undefined ? archive : archive(), target, {
+      mayBlock: 'always',
+      hint: 'choose another place with -o, or bring it to this version with --update',
+      onPlaced: progress.add,
+    })
+  })
 }
 
 async function updateCopy(io: Io, client: Client, options: Parameters<typeof updateTree>[1]): Promise<void> {

@@ -1,16 +1,16 @@
 import { lstatSync, type Stats } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { FINE_STEP_MS, settledStamp } from '../../base/storage/stamps.ts'
-import { extractTar, shareEventLoop, type ExtractOptions, type LocalTree } from '../content/index.ts'
+import { extractTar, shareEventLoop, type Archive, type ExtractOptions, type LocalTree } from '../content/index.ts'
 import { RecordFile, type Keeper, type Known, type Listing } from './records.ts'
 import { WORTH_WAITING_BYTES } from './stamper.ts'
 
 /** Unpacks an archive that has the CID of each entry, and records what it has written, so that an update may replace it. */
 export async function getTree(
   keeper: Keeper,
-  archive: AsyncIterable<Uint8Array>,
+  archive: Archive,
   target: string,
-  options: Pick<ExtractOptions, 'hint' | 'mayBlock'>,
+  options: Pick<ExtractOptions, 'hint' | 'mayBlock' | 'onPlaced'>,
 ) {
   const entries: Listing = new Map()
   await extractTar(archive, target, {
