@@ -1,3 +1,4 @@
+import type { Stream } from '@libp2p/interface'
 import { CID } from 'multiformats/cid'
 import { CodedError } from '../shared/errors.ts'
 import { Semaphore } from '../shared/semaphore.ts'
@@ -19,7 +20,7 @@ export interface PushSink {
   /** Whether the bytes are those of the CID. */
   matches(cid: CID, bytes: Uint8Array): Promise<boolean>
   /** Resolves when the block is durable, and may free its bytes. @throws {CodedError} E_QUOTA, E_BLOCK_TOO_LARGE, E_DISK_FULL, … */
-  put(cid: CID, bytes: Uint8Array): Promise<void>
+  put(cid: CID, bytes: Uint8Array, stream: Stream): Promise<void>
 }
 
 /** Fetches blocks from another member. @returns those that are durable here */
@@ -157,7 +158,7 @@ class Push {
       }
       // Lease the block before storing it, so that garbage collection cannot run in between.
       await this.#lease.add(cid)
-      await this.#sink.put(cid, block.bytes)
+      await this.#sink.put(cid, block.bytes, this.#served.stream)
     } catch (error) {
       this.#failed.abort(error)
       return

@@ -5,6 +5,7 @@ import {
   BlocksClient,
   createBlocksHandler,
   openPush,
+  pushWindowOf,
   type Lease,
   type Push,
 } from '../../../protocols/blocks/index.ts'
@@ -14,6 +15,7 @@ import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import { freeBuffer, freeWhenSent } from '../../base/host/block-buffers.ts'
 import type { Service } from '../../base/host/service.ts'
 import { createLanes } from '../../mesh/network/index.ts'
+import { gatherRuns } from './blocks/gather-runs.ts'
 import { POOLED_FROM_BYTES } from './blocks/hashes.ts'
 import { matches, type BlockStore } from './blocks/index.ts'
 import { isLarge } from './blocks/large-records.ts'
@@ -104,6 +106,7 @@ export function createBlockService(init: {
     matches: inTurn(matches),
     judge: (peer, verdict) => members.judge(peer, verdict),
   })
+  const runs = new WeakMap<Stream, ReturnType<typeof gatherRuns>>()
   const handler = createBlocksHandler({
     libp2p,
     lanes,
@@ -113,8 +116,8 @@ export function createBlockService(init: {
     },
     sink: {
       matches,
-      put: async (cid, bytes) => {
-        await store.put(cid, bytes)
+      put: async (cid, bytes, stream) => {
+        await runs.getOrInsertComputed(stream, () => gatherRuns(store, pushWindowOf(stream)))(cid, bytes)
         members.transferred?.('pushed', 1, bytes.byteLength)
         freeBuffer(bytes)
       },

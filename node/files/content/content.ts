@@ -38,6 +38,8 @@ import type { AddRow, LsRow, StatDocument } from './schemas.ts'
 import { addEntries } from './add.ts'
 import { importCar } from './import-car.ts'
 import { createBlockService, type BlockService } from './block-service.ts'
+import { gatherRuns } from './blocks/gather-runs.ts'
+import { IN_FLIGHT_BYTES } from './fetch/in-flight.ts'
 import { isRecorded, markAsRecorded } from './blocks/records-mark.ts'
 import { BUILT_BATCH, BuiltRoots } from './built.ts'
 import { MAX_BLOCK_BYTES } from './constants.ts'
@@ -248,9 +250,10 @@ class ContentService implements Content {
     this.#running()
     const [lease, guard] = [hooks.lease ?? this.local.hold(), this.guardOf(asker)]
     let told: Promise<unknown> = Promise.resolve()
+    const inRuns = gatherRuns(this.#store, IN_FLIGHT_BYTES)
     const store = {
       put: async (cid: CID, bytes: Uint8Array): Promise<CID> => {
-        const stored = this.put(cid, bytes, lease)
+        const stored = this.#put(cid, lease, () => inRuns(cid, bytes))
         stored.catch(() => undefined)
         // Blocks are reported in order, whatever order they are stored in, because receivers take the last one for the
         // root.
@@ -278,10 +281,14 @@ class ContentService implements Content {
     }
   }
 
-  async put(cid: CID, bytes: Uint8Array, lease: Lease, options?: PutOptions): Promise<void> {
+  put(cid: CID, bytes: Uint8Array, lease: Lease, options?: PutOptions): Promise<void> {
+    return this.#put(cid, lease, () => this.#store.put(cid, bytes, options))
+  }
+
+  async #put(cid: CID, lease: Lease, write: () => Promise<unknown>): Promise<void> {
     this.#running()
     await lease.add(cid)
-    await this.#store.put(cid, bytes, options)
+    await write()
     this.#fetcher?.stored(cid)
   }
 

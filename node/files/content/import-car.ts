@@ -7,13 +7,13 @@ import type { AddTarget } from './add.ts'
 import { matches } from './blocks/hashes.ts'
 import { pipelined } from './blocks/pipelined.ts'
 import { carReader } from './car-reader.ts'
-import { MAX_BLOCK_BYTES } from './constants.ts'
+import { IN_FLIGHT_BYTES } from './fetch/in-flight.ts'
 import { isLeaf } from './pins/links.ts'
 import type { AddRow } from './schemas.ts'
 import type { AddEntry, AddOptions } from './types.ts'
 import { checkWhole, type HeldBlocks } from './whole-dag.ts'
 
-const AHEAD = { tasks: 32, weight: 8 * MAX_BLOCK_BYTES }
+const AHEAD = { tasks: 128, weight: IN_FLIGHT_BYTES }
 
 /**
  * Stores the blocks of CAR archives, each checked against its hash, and yields their roots at the end, once this node has

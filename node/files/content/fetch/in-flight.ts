@@ -4,7 +4,7 @@ import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { BlockStore } from '../blocks/index.ts'
 
 /** The limit on bytes that are being written. It is enough to keep the disk busy. */
-const MAX_BYTES = 33_554_432
+export const IN_FLIGHT_BYTES = 33_554_432
 /** A pending write takes far more memory than a small block, and a large directory has tens of thousands of those. */
 const MAX_WRITES = 512
 /**
@@ -55,7 +55,7 @@ export class InFlight {
     this.#stored = Promise.all([this.#stored, write]).then(() => undefined)
     // The error is thrown by the next `put`, and by the rows.
     this.#stored.catch(() => undefined)
-    while (this.#bytes > MAX_BYTES || this.#writes > MAX_WRITES) await this.#ended.promise
+    while (this.#bytes > IN_FLIGHT_BYTES || this.#writes > MAX_WRITES) await this.#ended.promise
     if (byteLength >= YIELD_FROM_BYTES) await nextTurn()
     return cid
   }
