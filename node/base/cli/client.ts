@@ -36,9 +36,13 @@ export interface Client {
   /** Rows of a stream, until it ends or `--timeout` is over. */
   rows<R extends Route>(route: R | Endpoint, params?: GivenParams<R>): AsyncIterable<RowOf<R>>
   /** @param options - with `isLent`, a chunk may be freed as soon as the next one is asked for, which halves its cost */
-  bytes<R extends Route>(route: R, params?: GivenParams<R>, options?: { isLent: boolean }): AsyncIterable<Uint8Array>
+  bytes<R extends Route>(
+    route: R | Endpoint,
+    params?: GivenParams<R>,
+    options?: { isLent: boolean },
+  ): AsyncIterable<Uint8Array>
   /** Sends a body as it comes; the rows come while it is sent. */
-  upload<R extends Route>(route: R, params: GivenParams<R>, body: Body): AsyncIterable<RowOf<R>>
+  upload<R extends Route>(route: R | Endpoint, params: GivenParams<R>, body: Body): AsyncIterable<RowOf<R>>
 }
 
 interface Body {
@@ -185,7 +189,7 @@ async function* awaitingEach<T>(
 }
 
 function takesStale(route: Endpoint | Route): boolean {
-  return 'params' in route && 'stale' in route.params.shape
+  return 'params' in route ? 'stale' in route.params.shape : route.takesStale === true
 }
 
 /** @throws {CodedError} E_TOKEN_NEEDED: the token of this path's node is for its own address only */

@@ -103,8 +103,11 @@ export interface Live {
   isMarker?(row: any): boolean
 }
 
-/** The part of a route that a client needs. */
-export type Endpoint = Pick<Route, 'method' | 'path' | 'accepts' | 'repeatsLists' | 'waitsFor' | 'live'>
+/** The part of a route that a client needs. The most used commands load only this, because schemas would double their start. */
+export type Endpoint = Pick<Route, 'method' | 'path' | 'accepts' | 'repeatsLists' | 'waitsFor' | 'live'> & {
+  /** Whether the route has the parameter `stale`. */
+  takesStale?: boolean
+}
 
 type RouteInit<P extends z.ZodObject, A extends Answers> = Omit<Route<P, A>, 'accepts' | 'produces'> & {
   accepts?: readonly string[]

@@ -3,6 +3,7 @@ import { isCid } from '../../../protocols/shared/content-path.ts'
 import { BYTES_TYPE, CAR_TYPE, defineRoute, TAR_TYPE } from '../../base/http/route.ts'
 import { ALL_RESOURCES, type Resource } from '../../base/http/rights.ts'
 import { atParam as at, lineOfText, nothing, cidPath as path, stale } from '../../base/http/shapes.ts'
+import { CAT, GET } from './endpoints.ts'
 import { diffRow, gcRow, lsRow, repoStatDocument, statDocument, treeRow, verifyRow } from './schemas.ts'
 import { FOR_OWNERS } from '../../base/http/peer-route.ts'
 
@@ -14,24 +15,20 @@ const pathOrAll = (params: { path: string; at?: string }): Resource[] => [
 ]
 
 export const readContent = defineRoute({
-  method: 'GET',
-  path: '/api/v1/cat',
+  ...CAT,
   policy: 'read',
   action: 'content.read',
   resources: pathOrAll,
-  waitsFor: 'a node that has this content',
   summary: 'Returns the contents of a file.',
   params: z.strictObject({ path, at, offset: byteCount.exactOptional(), length: byteCount.exactOptional(), stale }),
   answers: { bytes: [BYTES_TYPE] },
 })
 
 export const getContent = defineRoute({
-  method: 'GET',
-  path: '/api/v1/get',
+  ...GET,
   policy: 'read',
   action: 'content.read',
   resources: pathOrAll,
-  waitsFor: 'a node that has this content',
   summary: 'Returns a file or a whole directory as a tar archive or, with `car`, as a CARv1.',
   params: z.strictObject({
     path,

@@ -5,8 +5,9 @@ import type { Client } from '../../base/cli/client.ts'
 import type { Io } from '../../base/cli/io.ts'
 import { printable } from '../../base/cli/text.ts'
 import { readTime } from '../../base/cli/time-argument.ts'
-import { resolveName } from './name-routes.ts'
-import { type Resolved } from './name-schemas.ts'
+import { RESOLVE } from './endpoints.ts'
+import type { resolveName } from './name-routes.ts'
+import type { Resolved } from './name-schemas.ts'
 
 /** Others may decide what a set name points to, so the node must still see that it is a name. */
 const forNode = (text: string, { kind, path }: Resolved): string => (kind === 'set' ? `@${text.trimStart()}` : path)
@@ -17,16 +18,16 @@ const forNode = (text: string, { kind, path }: Resolved): string => (kind === 's
  * @returns what the API takes: `CID[/path]`, or `@NAME[/path]`
  */
 export async function contentMeant(client: Client, text: string, at?: string): Promise<string> {
-  if (at !== undefined) return (await client.ask(resolveName, { path: text || ' ', at })).path
+  if (at !== undefined) return (await client.ask<typeof resolveName>(RESOLVE, { path: text || ' ', at })).path
   if (isNamed(text)) return text.trimStart()
-  return contentPath(text) ?? forNode(text, await client.ask(resolveName, { path: text || ' ' }))
+  return contentPath(text) ?? forNode(text, await client.ask<typeof resolveName>(RESOLVE, { path: text || ' ' }))
 }
 
 /** Like `contentMeant`, for verbs that only read. Without a quorum, it goes by the versions that the node knows, and says so. */
 export async function contentToRead(client: Client, io: Io, text: string, at?: string): Promise<string> {
   const known = at === undefined && !isNamed(text) ? contentPath(text) : undefined
   if (known !== undefined) return known
-  const found = await client.ask(resolveName, { path: text || ' ', at, mayBeOld: true })
+  const found = await client.ask<typeof resolveName>(RESOLVE, { path: text || ' ', at, mayBeOld: true })
   if (found.unsure !== undefined) io.note(printable(`a newer version of ${text} may exist, because ${found.unsure}`))
   if ((at ?? found.unsure) !== undefined) return found.path
   return isNamed(text) ? text.trimStart() : forNode(text, found)

@@ -2,12 +2,12 @@
 import { z } from 'zod'
 import { defineRoute } from '../../base/http/route.ts'
 import { atParam, cidPath, count, stale } from '../../base/http/shapes.ts'
+import { RESOLVE } from './endpoints.ts'
 import { askedName } from './follow-routes.ts'
 import { nameHistoryDocument, resolved } from './name-schemas.ts'
 
 export const resolveName = defineRoute({
-  method: 'GET',
-  path: '/api/v1/names/resolve',
+  ...RESOLVE,
   policy: 'read',
   action: 'name.read',
   orActions: ['pin.read'],

@@ -1,7 +1,7 @@
 import { createClient } from '../../base/cli/client.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { atFlag, contentToRead } from '../pins/index.ts'
-import { readContent } from '../content/index.ts'
+import { CAT, type readContent } from '../content/index.ts'
 import { examples, sizeArgument, type Register } from '../../base/cli/program.ts'
 
 export const register: Register = (program, io) => {
@@ -14,7 +14,7 @@ export const register: Register = (program, io) => {
       const wanted = { path: await contentToRead(client, io, path, at), ...range }
       // A stream of another kind may keep a chunk after it has written it.
       const isLent = io.stdout === process.stdout
-      for await (const chunk of client.bytes(readContent, wanted, { isLent })) {
+      for await (const chunk of client.bytes<typeof readContent>(CAT, wanted, { isLent })) {
         await io.write(chunk)
         if (isLent && io.stdout.writableLength > 0) await new Promise((sent) => io.stdout.write('', sent))
       }

@@ -3,7 +3,7 @@ import { CodedError, codeOf } from '../../../protocols/shared/errors.ts'
 import { createClient, preferSocket, type Client } from '../../base/cli/client.ts'
 import { staleFlag } from '../../base/cli/stale.ts'
 import { atFlag, contentToRead } from '../pins/index.ts'
-import { getContent, readContent } from '../content/index.ts'
+import { CAT, GET, type getContent, type readContent } from '../content/index.ts'
 import { isPipeOrDevice, isStdout, writeOutput } from '../../base/cli/output.ts'
 import { examples, type Register } from '../../base/cli/program.ts'
 import { createProgress, createStatusLine, type Progress } from '../../base/cli/progress.ts'
@@ -45,7 +45,8 @@ export const register: Register = (program, io) => {
       if (update)
         return updateCopy(io, client, { stored: path, target, from: from && (await contentToRead(client, io, from)) })
       const progress = createProgress(io, 'received')
-      if (car !== undefined) await writeOutput(io, target, progress.count(client.bytes(getContent, { path, car })))
+      if (car !== undefined)
+        await writeOutput(io, target, progress.count(client.bytes<typeof getContent>(GET, { path, car })))
       else if (isStdout(target) || (await isPipeOrDevice(target)))
         await writeOutput(io, target, progress.count(fileOrTar(client, path)))
       else await save(io, path, target, progress)
@@ -64,7 +65,7 @@ export const register: Register = (program, io) => {
 async function save(io: Io, path: string, target: string, progress: Progress): Promise<void> {
   await preferSocket(io, (client, isOnSocket) => {
     const archive = (offer = {}) =>
-      progress.count(client.bytes(getContent, { path, cids: true, ...offer }, { isLent: true }))
+      progress.count(client.bytes<typeof getContent>(GET, { path, cids: true, ...offer }, { isLent: true }))
     return getTree(keeperOf(io), isOnSocket && io.peer === undefined ? archive : archive(), target, {
       mayBlock: 'always',
       hint: 'choose another place with -o, or bring it to this version with --update',
@@ -101,10 +102,10 @@ async function updateCopy(io: Io, client: Client, options: Parameters<typeof upd
 
 async function* fileOrTar(client: Client, path: string): AsyncIterable<Uint8Array> {
   try {
-    yield* client.bytes(readContent, { path })
+    yield* client.bytes<typeof readContent>(CAT, { path })
   } catch (error) {
     if (codeOf(error) !== 'E_IS_DIRECTORY') throw error
-    yield* client.bytes(getContent, { path })
+    yield* client.bytes<typeof getContent>(GET, { path })
   }
 }
 

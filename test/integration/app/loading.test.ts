@@ -56,6 +56,14 @@ describe('what the program loads', function () {
     }
   })
 
+  it('is no schema for the commands that move files', async () => {
+    for (const command of ['cat notes.txt', 'get notes.txt', 'add -', 'pin ls']) {
+      const parts = await filesOf('--path', stage.path('elsewhere'), ...command.split(' '))
+      const names = (await Promise.all(parts.map((url) => readFile(new URL(url), 'latin1')))).join()
+      expect(names.includes('"$ZodObject"'), command).to.equal(command === 'pin ls')
+    }
+  })
+
   it('is not the script of a node for a subcommand that is called run', async () => {
     const files = await filesOf('task', 'run', '--help')
     expect(files.filter((url) => url.endsWith('/script.js'))).to.deep.equal([])

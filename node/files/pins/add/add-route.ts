@@ -1,7 +1,8 @@
 import { z } from 'zod'
 import { addRow, MAX_BASES } from '../../content/index.ts'
 import { ALL_RESOURCES } from '../../../base/http/rights.ts'
-import { BYTES_TYPE, CAR_TYPE, defineRoute, MULTIPART_TYPE, PATH_TYPE, TAR_TYPE } from '../../../base/http/route.ts'
+import { defineRoute } from '../../../base/http/route.ts'
+import { ADD } from '../endpoints.ts'
 import { markRights } from '../marks/mark-rights.ts'
 import { addPinParams, addPinRow, replicationOrder } from '../schemas.ts'
 
@@ -10,8 +11,7 @@ export const WITHOUT_PIN =
 
 /** The rows of the added files are followed by a row for each pin that must wait, and with `pin: true` for every pin. */
 export const addContent = defineRoute({
-  method: 'POST',
-  path: '/api/v1/add',
+  ...ADD,
   policy: 'admin',
   action: 'content.add',
   takesNoPrefix: true,
@@ -22,7 +22,6 @@ export const addContent = defineRoute({
     ...(params.with ? ['pin.host', 'share.write'].map((action) => ({ action, resource: ALL_RESOURCES })) : []),
     ...(params.sharedName ? [{ action: 'name.set', resource: params.sharedName }] : []),
   ],
-  waitsFor: 'the content to be stored',
   summary:
     'Adds one file (its bytes as application/octet-stream), a tree (application/x-tar, or Kubo’s parts as ' +
     'multipart/mixed), or the blocks of a CAR archive (application/vnd.ipld.car), and pins it unless `pin` is false. ' +
@@ -50,6 +49,5 @@ export const addContent = defineRoute({
       ...addPinParams,
     })
     .refine(...replicationOrder),
-  accepts: [BYTES_TYPE, TAR_TYPE, CAR_TYPE, MULTIPART_TYPE, PATH_TYPE],
   answers: { rows: z.union([addRow, addPinRow]) },
 })

@@ -20,7 +20,8 @@ import { createProgress, createStatusLine, type Progress } from '../../../base/c
 import { humanSize, printable } from '../../../base/cli/text.ts'
 import { keeperOf, progressText, readRules, ruleFlags, TreeAdd, type Rules } from '../../trees/index.ts'
 import type { AddPinRow } from '../schemas.ts'
-import { addContent } from './add-route.ts'
+import { ADD } from '../endpoints.ts'
+import type { addContent } from './add-route.ts'
 import { printRows, TreeSummary, warn } from './tree-summary.ts'
 
 /** A smaller file gains nothing from being handed over by its path. */
@@ -138,7 +139,7 @@ async function* sent(io: Io, paths: string[], flags: Job, { count }: Progress): 
   if (hasRows) return
   const [client, stream] = [createClient(io), await streamOf(io, paths, flags)]
   const upload = (params: AddInput, type: string, chunks: AsyncIterable<Uint8Array>) =>
-    client.upload(addContent, { ...params, ...flags.params }, { type, chunks })
+    client.upload<typeof addContent>(ADD, { ...params, ...flags.params }, { type, chunks })
   if (flags.car !== undefined) yield* upload({}, CAR_TYPE, count(stream?.content ?? readInput(paths[0]!, io.signal)))
   else if (stream !== undefined) yield* upload({ name: stream.path }, BYTES_TYPE, count(stream.content))
   else
@@ -170,7 +171,7 @@ async function* handedOver(io: Io, [given = '', ...others]: string[], flags: Job
   const line = createStatusLine(io)
   line.show(() => `the node reads ${humanSize(Number(found.size))}`)
   try {
-    for await (const row of onSocket(io, (client) => client.upload(addContent, params, body))) {
+    for await (const row of onSocket(io, (client) => client.upload<typeof addContent>(ADD, params, body))) {
       line.clear()
       yield row
     }
