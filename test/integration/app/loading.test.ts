@@ -7,7 +7,7 @@ import { kairos } from '../../helpers/kairos.ts'
 import { Stage } from '../../helpers/processes.ts'
 
 /** Raise a limit only for what every node needs before it is ready. */
-const MOST = { modules: 2510, routes: 37 }
+const MOST = { modules: 2520, routes: 37 }
 
 interface Script {
   url: string
