@@ -100,6 +100,8 @@ export interface PinService extends Service {
   placement(options: PinOptions): readonly string[]
   /** On a full node, aborts when its own copy is complete. @returns undefined if no copy is under way */
   doneSignal?(cid: string): AbortSignal | undefined
+  /** On a full node, asks each holder once about these pins. It leaves out those that this node does not know. */
+  statusesOf?(cids: readonly string[], signal: AbortSignal): Promise<PinStatusDocument[]>
   /** On a full node, has its copies moved elsewhere, then leaves. @see drainAndLeave */
   drain?(how: Drain, signal: AbortSignal): AsyncIterable<number>
   /** On a light node, lists the pins that it has asked for, and of which no holder has shown a whole copy. */
@@ -246,6 +248,7 @@ function cellPinService(
     removals,
     bulkAdds: new Semaphore(MAX_BULK_ADDS),
     doneSignal: (cid) => pins.doneSignal(cid),
+    statusesOf: (cids, signal) => pins.statusesOf(cids, signal),
     get counts() {
       return pins.counts
     },

@@ -50,7 +50,7 @@ import type { PinCell, PinContent, PinMesh, Proofs } from './ports.ts'
 import { MAX_SHOWN, Repairer, type RepairPolicy } from './repairer.ts'
 import { isRefusal, Tracker, type Tracked } from './tracker/index.ts'
 import { untilPinned } from './wait.ts'
-import type { CellState } from '../../mesh/cell/index.ts'
+import { asApplied } from './as-applied.ts'
 import { restartClaims } from './claims/timed-claims.ts'
 
 const EXPIRY_MS = 5_000
@@ -290,6 +290,11 @@ export class NodePins implements PinOperations, Service {
     return this.#tracker.doneSignal(cid)
   }
 
+  statusesOf(cids: readonly string[], signal: AbortSignal): Promise<PinStatusDocument[]> {
+    const found = cids.flatMap((cid) => pinOf(this.#init.cell.tree, cid) ?? [])
+    return this.#observer.statuses(found, { local: false }, signal)
+  }
+
   remove(path: string, asker: Asker, which?: PinRemoval) {
     return this.#agreed.remove(path, asker, which)
   }
@@ -481,24 +486,5 @@ export class NodePins implements PinOperations, Service {
     this.#repairer.watch()
     this.#observer.noteAbsences()
     await this.#repairer.step(signal)
-  }
-}
-
-/** The cell as far as this node has applied it: `read` does not ask a majority for what is newer. */
-function asApplied(cell: CellState): CellState {
-  return {
-    get tree() {
-      return cell.tree
-    },
-    get applied() {
-      return cell.applied
-    },
-    get isLeader() {
-      return cell.isLeader
-    },
-    read: async () => {},
-    submit: (request) => cell.submit(request),
-    requireKnown: (type) => cell.requireKnown(type),
-    subscribe: (listener, onReplaced) => cell.subscribe(listener, onReplaced),
   }
 }

@@ -11,6 +11,7 @@ import { pinCidOfText } from '../documents.ts'
 import { isCellAway } from '../errands.ts'
 import { untilPinned } from '../wait.ts'
 import { Pushes } from './pushes.ts'
+import { lookingAhead } from './look-ahead.ts'
 import { Roots } from './roots.ts'
 import { WITHOUT_PIN } from './add-route.ts'
 import type { PinningAddOptions, PinningContentOperations } from '../types.ts'
@@ -86,7 +87,7 @@ async function* addPinned(
 
 /** Adds all pins before it waits for any of them. What the cell cannot agree on now is pinned later. */
 async function* pinAll(
-  { pins: { operations, beforePin, doneSignal, deferred, bulkAdds }, membership, refusals }: PinningParts,
+  { pins, membership, refusals }: PinningParts,
   roots: readonly Root[],
   {
     allocations,
@@ -95,7 +96,7 @@ async function* pinAll(
   }: { allocations: string[]; wait: PinWait | undefined; commit: PinningAddOptions['commit'] },
   asker: Asker,
 ): AsyncGenerator<AddPinRow> {
-  const agreed: PinDocument[] = []
+  const [{ operations, beforePin, deferred, bulkAdds }, agreed] = [pins, [] as PinDocument[]]
   const pin = commit ?? ((cid: string, options: PinOptions) => operations.add(cid, options, asker))
   let [away, refusal]: unknown[] = []
   const agree = async ([root, options]: Root): Promise<PinDocument> => {
@@ -120,12 +121,24 @@ async function* pinAll(
   }
   if (away !== undefined && wait !== undefined)
     throw withHint(away, 'this node keeps the content, and pins it when the cell can agree again')
-  for (const document of agreed) {
-    const { cid, allocations: holders } = document
+  yield* reportAll({ pins, membership }, agreed, wait, asker)
+  if (refusal !== undefined) throw refusal as Error
+}
+
+/** Reports each pin once it has a copy, or the copies that are waited for. */
+async function* reportAll(
+  { pins, membership }: Pick<PinningParts, 'pins' | 'membership'>,
+  agreed: readonly PinDocument[],
+  wait: PinWait | undefined,
+  asker: Asker,
+): AsyncGenerator<AddPinRow> {
+  const cids = agreed.map(({ cid }) => cid)
+  const lookAt = lookingAhead(pins, cids, asker)
+  for (const [at, document] of agreed.entries()) {
+    const [{ cid, allocations: holders }, look] = [document, () => lookAt(at)]
     let { version } = document
     if (wait !== undefined) {
-      const look = () => operations.status(cid, { local: false }, asker)
-      for await (const status of untilPinned(look, wait, asker.signal, doneSignal?.(cid))) {
+      for await (const status of untilPinned(look, wait, asker.signal, pins.doneSignal?.(cid))) {
         yield { status, ...(version && { version }) }
         version = undefined
       }
@@ -133,10 +146,9 @@ async function* pinAll(
     }
     // If this node is a holder, the blocks that it has just synced are its copy.
     const isHere = holders.length === 0 || holders.includes(membership.self.peerId)
-    const reason = isHere ? undefined : await waitForCopy(operations, cid, asker.signal).catch(messageOf)
+    const reason = isHere ? undefined : await waitForCopy(pins.operations, cid, asker.signal).catch(messageOf)
     yield reason === undefined ? { pin: document } : { pending: { cid, reason } }
   }
-  if (refusal !== undefined) throw refusal as Error
 }
 
 /** Splits the roots into groups that may be pinned at the same time, because they share no content and no name. */
