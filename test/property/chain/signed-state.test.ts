@@ -46,11 +46,11 @@ const rankOf = ({ epoch, index }) => 100 * epoch + index
 const ids = fc.subarray(range(9))
 
 describe('a reader of another cell', () => {
-  it('counts only recorded members that are not revoked, and needs more than half of all recorded ones', () => {
+  it('counts only recorded members that are not revoked, and needs more than half of all recorded ones', async () => {
     const few = fc.subarray(range(9), { maxLength: 1 })
     const revoked = fc.record({ onChain: few, out: few, locally: few, earlier: few, inStatement: few })
     const verdicts = new Set()
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 7 }), ids, revoked, ids, (size, signers, by, byOtherCell) => {
         const revocations = (cell, some) => keysOf(some).map((subject) => ({ subject, cell }))
         const verdict = verdictOf(signed(signers, { revoked: keysOf(by.inStatement) }), {
@@ -71,9 +71,9 @@ describe('a reader of another cell', () => {
     expect(verdicts.size).to.equal(2)
   })
 
-  it('never goes back behind what it or the chain has, in whatever order states are replayed', () => {
+  it('never goes back behind what it or the chain has, in whatever order states are replayed', async () => {
     const event = fc.record({ place, isOnChain: fc.boolean(), root: fc.nat(1) })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(event, { maxLength: 12 }), (events) => {
         let [accepted, attested, newest] = []
         for (const one of events) {
@@ -94,8 +94,8 @@ describe('a reader of another cell', () => {
     )
   })
 
-  it('refuses an epoch of the future, so that the next attestation undoes whatever stolen keys have signed', () => {
-    fc.assert(
+  it('refuses an epoch of the future, so that the next attestation undoes whatever stolen keys have signed', async () => {
+    await fc.assert(
       fc.property(fc.nat(20), fc.maxSafeNat(), ids, (epoch, index, slandered) => {
         const forged = versionOf({ epoch, index, revoked: keysOf(slandered.filter((id) => id > 1)) })
         expect(verdictOf(signed([0, 1], forged))).to.equal(epoch > 10 ? 'future' : 'accepted')
@@ -107,8 +107,8 @@ describe('a reader of another cell', () => {
     )
   })
 
-  it('accepts only the generation on the chain, which may then go back', () => {
-    fc.assert(
+  it('accepts only the generation on the chain, which may then go back', async () => {
+    await fc.assert(
       fc.property(fc.nat(3), fc.nat(3), fc.nat(3), place, (generation, recorded, before, at) => {
         const reader = { operator: recorded === 0 ? {} : { generation: recorded } }
         const verdict = verdictOf(signed([0, 1], { generation, ...at }), {
@@ -123,8 +123,8 @@ describe('a reader of another cell', () => {
     )
   })
 
-  it('believes the recorded members only within the trusting period', () => {
-    fc.assert(
+  it('believes the recorded members only within the trusting period', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: -3, max: 3 }), fc.constantFrom(1, DAY_MS), (offset, unit) => {
         const verdict = verdictOf(signed([0, 1]), { now: 14 * DAY_MS + offset * unit })
         expect(verdict).to.equal(offset > 0 ? 'expired' : 'accepted')
@@ -133,9 +133,9 @@ describe('a reader of another cell', () => {
     )
   })
 
-  it('refuses a statement of which any bit has changed', () => {
+  it('refuses a statement of which any bit has changed', async () => {
     const good = signed([0, 1])
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(good.length - 1), fc.nat(7), (at, bit) => {
         expect(verdictOf(good.with(at, good[at] ^ (1 << bit)))).not.to.equal('accepted')
       }),
