@@ -13,6 +13,8 @@ const CHUNK = 96
 const KEPT_CHUNKS = 90
 /** What the detector has learned is stored after this many readings, and at each episode. */
 const SAVE_EVERY = 12
+/** Storing one mean rewrites its whole chunk, so this many are stored together. A crash leaves a gap in their place. */
+const MEANS_AT_ONCE = 4
 /** A step ends this long after its time, because slots of peers arrive late. */
 const GRACE_MS = 5000
 const SPECIAL = new Set(['coherence', 'own-coherence', 'disk', 'filesystem'])
@@ -120,7 +122,7 @@ export class SeriesSet {
   }
 
   async history(name: string): Promise<SeriesHistory | undefined> {
-    await this.save()
+    await this.#saving.run(() => this.#write(false, name))
     const series = this.#all.get(name)
     if (series === undefined) return undefined
     const { stepMs, last } = series
@@ -136,12 +138,13 @@ export class SeriesSet {
     return { name: shown(name), stepMs, endMs: end * stepMs, values: first < 0 ? [] : values.slice(first) }
   }
 
-  /** @param isLast - also stores detectors that have learned only a little since they were stored */
+  /** @param isLast - also stores the series that have changed only a little since they were stored */
   save(isLast = false): Promise<void> {
     return this.#saving.run(() => this.#write(isLast))
   }
 
-  async #write(isLast: boolean): Promise<void> {
+  /** @param read - a series whose means are about to be read from the store */
+  async #write(isLast: boolean, read?: string): Promise<void> {
     const { store } = this.#init
     for (const name of this.#removed) {
       this.#removed.delete(name)
@@ -153,7 +156,7 @@ export class SeriesSet {
       const { stepMs, last, watch, untilMs } = series
       const unsavedCount = watch.count - series.savedCount
       const isDue = unsavedCount >= SAVE_EVERY || (isLast && unsavedCount > 0)
-      if (series.unsaved.length === 0 && !isDue) continue
+      if (series.unsaved.length < (isLast || name === read ? 1 : MEANS_AT_ONCE) && !isDue) continue
       const writes: Write[] = []
       if (isDue) {
         writes.push({

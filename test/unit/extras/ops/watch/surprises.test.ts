@@ -1,3 +1,4 @@
+import { mock } from 'node:test'
 import { expect } from 'chai'
 import { createWatch, observe } from '../../../../../node/extras/ops/watch/surprises.ts'
 import { inFull } from '../../../../helpers/in-full.ts'
@@ -67,6 +68,17 @@ describe('the watched series', () => {
     second.series.relearn('heat')
     expect(second.step({})).to.eql([])
     expect(second.series.rows()[0].isLearning).to.equal(true)
+  })
+
+  it('store four means at a time, and show the others all the same', async () => {
+    const { series, step, store } = virtualSeries()
+    const writes = mock.method(store, 'batch')
+    for (let at = 0; at < 11; at++) {
+      step({ 'signal/heat': at })
+      await series.save()
+    }
+    expect(writes.mock.callCount(), 'the first mean, and two groups').to.equal(3)
+    expect((await series.history('signal/heat')).values).to.eql(Array.from({ length: 10 }, (_, at) => at))
   })
 
   it('are at most 256 signals, and peers cannot crowd out the node’s own', () => {
