@@ -107,11 +107,10 @@ export default (post, opening, namespaceOf) => {
     try {
       if (handler === undefined) await load()
       if (head !== null) {
-        const { url, method, headers, hasBody } = head
-        const body = hasBody ? streamOf(() => ask('read')) : null
-        const request = http.requestFrom({ url, method, headers, body, signalOf: () => signalOf(own) })
+        const body = head.hasBody ? streamOf(() => ask('read')) : null
+        const request = http.requestFrom({ ...head, body, signalOf: () => signalOf(own) })
         const waitUntil = (promise) => void own.later.push(Promise.resolve(promise).catch(console.error))
-        await respond(own, await handler.fetch(request, env, { waitUntil, passThroughOnException() {} }), method === 'HEAD')
+        await respond(own, await handler.fetch(request, env, { waitUntil, passThroughOnException() {} }), head.method === 'HEAD')
       }
     } catch (error) {
       post('fail', 0, runtime.show(error))

@@ -6,8 +6,6 @@ export default (runtime) => {
   const { part } = runtime
   const CUSTOM = Symbol.for('nodejs.util.inspect.custom')
   const TOKEN = /^[\w!#$%&'*+.^|~\x60-]+$/
-  /** Most values need no trimming, which is slow in an interpreter. */
-  const PLAIN_VALUE = /^[!-~][ -~]*[!-~]$/
   const [encoder, decoder] = [new TextEncoder(), new runtime.Utf8Decoder()]
   const decode = (bytes) => decoder.decode(bytes)
   const toBytes = (data) => ArrayBuffer.isView(data) ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
@@ -31,16 +29,9 @@ export default (runtime) => {
   }
 
   function valueOf(name, value) {
-    const given = String(value)
-    if (PLAIN_VALUE.test(given)) return given
-    const text = given.replace(/^[\t\n\r ]+|(?<![\t\n\r ])[\t\n\r ]+$/g, '')
+    const text = String(value).replace(/^[\t\n\r ]+|(?<![\t\n\r ])[\t\n\r ]+$/g, '')
     if (/[\0\r\n]/.test(text)) throw new TypeError('Invalid value of the header ' + name)
     return text
-  }
-
-  function includes(pairs, name) {
-    for (let at = 0; at < pairs.length; at++) if (pairs[at][0] === name) return true
-    return false
   }
 
   class Headers {
@@ -54,8 +45,7 @@ export default (runtime) => {
       demand(init !== null, 'The headers must be an object or a list of pairs')
       if (init == null) return
       if (#pairs in init && !Object.hasOwn(init, Symbol.iterator)) this.#pairs = init.#pairs.slice()
-      else if (!init[Symbol.iterator]) Object.keys(init).forEach((name) => this.append(name, init[name]))
-      else for (const pair of init) {
+      else for (const pair of init[Symbol.iterator] ? init : Object.entries(init)) {
         const [name, value, ...more] = pair
         demand(typeof pair === 'object' && pair.length !== 1 && more.length === 0, 'A header must be a pair of a name and a value')
         this.append(name, value)
@@ -75,7 +65,7 @@ export default (runtime) => {
       const values = this.#all(nameOf(name))
       return values.length === 0 ? null : values.join(', ')
     }
-    has(name) { return includes(this.#pairs, nameOf(name)) }
+    has(name) { return this.get(name) !== null }
     getSetCookie() { return this.#all('set-cookie') }
     /** A change replaces the pairs or adds one. */
     #list() {
@@ -133,10 +123,9 @@ export default (runtime) => {
     constructor(body, headers) {
       this.#headers = new Headers(headers ?? undefined)
       if (body == null) return
-      const { 0: source, 1: type } = extract(body)
-      const pairs = pairsOf(this.#headers)
+      const [source, type] = extract(body)
       this.#source = source
-      if (type && !includes(pairs, 'content-type')) pairs.push(['content-type', type])
+      if (type && !this.#headers.has('content-type')) pairsOf(this.#headers).push(['content-type', type])
     }
     get headers() { return this.#headers }
     get bodyUsed() { return this.#isUsed || (isStream(this.#source) && part('streams').isDisturbed(this.#source)) }
