@@ -12,8 +12,8 @@ import type { Content } from '../../content/index.ts'
 const PASSED_ON_FROM = { addBytes: 4_194_304, blockBytes: 131_072 }
 /** While a member has yet to take this much, it gets further blocks from this node. */
 const MAX_OWED_BYTES = 33_554_432
-/** At the end, a member gets at least this long to take the rest. */
-const LEAST_PATIENCE_MS = 1000
+/** At the end, the pace of a member's takes is judged over the time in which this node sends so much, and at least this. */
+const PATIENCE = { bytes: 4_194_304, leastMs: 300 }
 
 type Blocks = Pick<Content, 'pushTo' | 'stored'>
 
@@ -21,6 +21,12 @@ type Blocks = Pick<Content, 'pushTo' | 'stored'>
 interface Source {
   peerId: string
   hasBlock: Promise<boolean>
+}
+
+/** A member is waited for while it takes so many bytes in each period, which is half the pace of the add. */
+interface Pace {
+  periodMs: number
+  bytes: number
 }
 
 /**
@@ -37,7 +43,7 @@ export class Pushes {
   readonly #leastPatienceMs: number
   #bytes = 0
 
-  constructor(content: Blocks, log: Pick<Log, 'info'>, leastPatienceMs = LEAST_PATIENCE_MS) {
+  constructor(content: Blocks, log: Pick<Log, 'info'>, leastPatienceMs = PATIENCE.leastMs) {
     this.#leastPatienceMs = leastPatienceMs
     this.#content = content
     this.#log = log
@@ -72,9 +78,9 @@ export class Pushes {
 
   async finish(): Promise<void> {
     const msPerByte = (performance.now() - this.#begunMs) / Math.max(1, this.#bytes)
-    // A member may need twice as long for the rest as this node would.
-    const patienceMs = (bytes: number): number => Math.max(this.#leastPatienceMs, 2 * msPerByte * bytes)
-    await Promise.all([...this.#open.values()].map((copy) => copy.finish(this.#content, patienceMs)))
+    const periodMs = Math.max(this.#leastPatienceMs, msPerByte * PATIENCE.bytes)
+    const pace = { periodMs, bytes: periodMs / msPerByte / 2 }
+    await Promise.all([...this.#open.values()].map((copy) => copy.finish(this.#content, pace)))
   }
 
   abort(): void {
@@ -114,9 +120,9 @@ class Copy {
     return this.push.room().catch(this.#onFailed)
   }
 
-  async finish(content: Blocks, patienceMs: (owedBytes: number) => number): Promise<void> {
+  async finish(content: Blocks, pace: Pace): Promise<void> {
     try {
-      if (this.#owed.size > 0) await this.#awaitTakes(patienceMs(this.#owedBytes))
+      if (this.#owed.size > 0) await this.#awaitTakes(pace)
       if (this.#owed.size > 0 || this.#last?.isSent === false) await this.#sendRest(content)
       await this.push.finish()
     } catch (error) {
@@ -142,10 +148,13 @@ class Copy {
     return this.#owed.getOrInsertComputed(key, () => ({ cid, isTaken: take() })).isTaken
   }
 
-  async #awaitTakes(patienceMs: number): Promise<void> {
+  async #awaitTakes({ periodMs, bytes }: Pace): Promise<void> {
     const answered = new AbortController()
     void Promise.all(this.#owed.values().map(({ isTaken }) => isTaken)).then(() => answered.abort())
-    await rest(patienceMs, answered.signal)
+    for (let before = Infinity; !answered.signal.aborted && before - this.#owedBytes >= bytes;) {
+      before = this.#owedBytes
+      await rest(periodMs, answered.signal)
+    }
   }
 
   /** The member takes the block that was pushed last for the root, so that one follows the others again. */
@@ -153,7 +162,9 @@ class Copy {
     const { cid: root, isSent, hasArrived } = this.#last!
     if (isSent) await hasArrived
     const others = [...this.#owed.values()].map(({ cid }) => cid).filter((cid) => !cid.equals(root))
-    for (const cid of [...others, root]) {
+    // The member is still taking the oldest ones.
+    for (const cid of [...others.reverse(), root]) {
+      if (cid !== root && !this.#owed.has(keyOf(cid.bytes))) continue
       const bytes = await content.stored(cid, 'checksum')
       if (bytes === undefined) throw new CodedError('E_CONTENT_NOT_FOUND', `this node has lost ${cid}`)
       void this.#send(cid, bytes)
