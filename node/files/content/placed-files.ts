@@ -2,6 +2,7 @@
 // command names its hidden directory, and moves each file from there to its place.
 import { lstat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { CodedError, plainReasonOf } from '../../../protocols/shared/errors.ts'
 import { afterSending } from '../../base/host/block-buffers.ts'
 import { isOwnerOnSocket, type Call } from '../../base/http/serve.ts'
@@ -58,7 +59,7 @@ async function* place({ path, size, content }: TarEntry, file: string): AsyncIte
   let written = 0
   const steps = (bytes: number): number => Math.floor(bytes / PLACED_STEP_BYTES)
   try {
-    for await (const chunk of writingSparse(file, content, 0o600, false)) {
+    for await (const chunk of writingSparse(file, content && oneAhead(content), 0o600, false)) {
       const before = written
       written += chunk.length
       afterSending(chunk)?.()
@@ -73,3 +74,7 @@ async function* place({ path, size, content }: TarEntry, file: string): AsyncIte
   if (written !== size) throw tarError(`${path} does not have the ${size} bytes that it states`)
   yield new Uint8Array(1)
 }
+
+/** Prepares the next chunk while one is written. */
+const oneAhead = (chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> =>
+  Readable.from(chunks, { highWaterMark: 2 })
