@@ -41,7 +41,7 @@ export async function download(io: Io, output: string, flags: BackupFlags): Prom
   // A node that does not run is reported before a passphrase is asked for.
   await client.url()
   const own = secrets ? await readOwnKey(io, paths, flags.secrets === true) : undefined
-  const served = client.bytes(makeBackup, { content, stale, stores: secrets })
+  const served = client.bytes(makeBackup, { content, stale, stores: secrets }, { isLent: true })
   const reader = new ArchiveReader()
   const chunks = verifiedCopy(served, reader, own, paths)
   const isStdoutFree = await writeOutput(io, output, chunks, { mode: 0o600, isDurable: true })
