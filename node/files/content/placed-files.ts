@@ -6,7 +6,8 @@ import { Readable } from 'node:stream'
 import { CodedError, plainReasonOf } from '../../../protocols/shared/errors.ts'
 import { afterSending } from '../../base/host/block-buffers.ts'
 import { isOwnerOnSocket, type Call } from '../../base/http/serve.ts'
-import { isLocalFileSystem } from '../../base/system/direct-io.ts'
+import { hasDirectIo, isLocalFileSystem } from '../../base/system/direct-io.ts'
+import { QuickerWrites } from './quicker-writes.ts'
 import { identityOf, PLACED_STEP_BYTES } from './tar/placed.ts'
 import { tarError } from './tar/header.ts'
 import type { TarEntry } from './tar/write.ts'
@@ -28,17 +29,18 @@ export async function* placeLargeFiles(
   { into, intoId }: Offer,
   call: Pick<Call, 'caller' | 'outgoing'>,
 ): AsyncIterable<TarEntry> {
-  let isOwn: boolean | undefined = isOwnerOnSocket(call) ? undefined : false
+  let type: Promise<number | undefined> | undefined
   let count = 0
   for await (const entry of entries) {
     const isLarge = entry.type === 'file' && entry.size >= PLACED_FROM_BYTES
-    if (!isLarge || !(isOwn ??= await isOwnDirectory(into!, intoId)) || isTaken) {
+    const fileSystem = isLarge && isOwnerOnSocket(call) ? await (type ??= findFileSystem(into!, intoId)) : undefined
+    if (fileSystem === undefined || isTaken) {
       yield entry
       continue
     }
     isTaken = true
     try {
-      const content = place(entry, join(into!, String(count++)))
+      const content = place(entry, join(into!, String(count++)), hasDirectIo(fileSystem))
       yield { ...entry, placedBytes: entry.size, size: Math.floor(entry.size / PLACED_STEP_BYTES) + 1, content }
     } finally {
       isTaken = false
@@ -46,20 +48,26 @@ export async function* placeLargeFiles(
   }
 }
 
-/** The file must get the owner that the command would give it, and a network drive could stop the node. */
-async function isOwnDirectory(path: string, identity: string | undefined): Promise<boolean> {
+/**
+ * The file must get the owner that the command would give it, and a network drive could stop the node.
+ *
+ * @returns the type of the file system, if the node may write to this directory
+ */
+async function findFileSystem(path: string, identity: string | undefined): Promise<number | undefined> {
   const found = await lstat(path, { bigint: true }).catch(() => undefined)
-  if (found?.isDirectory() !== true || identityOf(found) !== identity) return false
-  if (Number(found.uid) !== process.geteuid?.() || (found.mode & 0o077n) !== 0n) return false
-  return isLocalFileSystem((await statfs(path)).type)
+  if (found?.isDirectory() !== true || identityOf(found) !== identity) return undefined
+  if (Number(found.uid) !== process.geteuid?.() || (found.mode & 0o077n) !== 0n) return undefined
+  const { type } = await statfs(path)
+  return isLocalFileSystem(type) ? type : undefined
 }
 
 /** Yields a byte for each step that is written, and a last one when the file is complete and closed. */
-async function* place({ path, size, content }: TarEntry, file: string): AsyncIterable<Uint8Array> {
+async function* place({ path, size, content }: TarEntry, file: string, mayBypass: boolean): AsyncIterable<Uint8Array> {
+  using writes = new QuickerWrites(file, mayBypass)
   let written = 0
   const steps = (bytes: number): number => Math.floor(bytes / PLACED_STEP_BYTES)
   try {
-    for await (const chunk of writingSparse(file, content && oneAhead(content), 0o600, false)) {
+    for await (const chunk of writingSparse(file, content && oneAhead(content), 0o600, writes.write)) {
       const before = written
       written += chunk.length
       afterSending(chunk)?.()

@@ -6,6 +6,13 @@ const PAGE_BYTES = 4096
 const ZEROS = Buffer.alloc(PAGE_BYTES)
 const writeAt = promisify(write)
 
+/** @returns how many of the bytes it has written */
+export type WritePart = (fd: number, bytes: Uint8Array, position: number) => number | Promise<number>
+
+const blocking: WritePart = (fd, bytes, position) => writeSync(fd, bytes, 0, bytes.length, position)
+export const inPool: WritePart = async (fd, bytes, position) =>
+  (await writeAt(fd, bytes, 0, bytes.length, position)).bytesWritten
+
 export interface NewFile {
   size: number
   content?: AsyncIterable<Uint8Array> | undefined
@@ -23,7 +30,7 @@ export async function writeSparse(
   mayBlock: boolean | 'always',
 ): Promise<void> {
   const blocks = mayBlock === 'always' || (mayBlock && file.size <= SMALL_FILE_BYTES)
-  for await (const _ of writingSparse(path, file.content, mode, blocks)) continue
+  for await (const _ of writingSparse(path, file.content, mode, blocks ? blocking : inPool)) continue
 }
 
 /** As `writeSparse`. Yields each chunk when it is written. */
@@ -31,17 +38,14 @@ export async function* writingSparse(
   path: string | Buffer,
   content: NewFile['content'],
   mode: number,
-  blocks: boolean,
+  writePart: WritePart,
 ): AsyncGenerator<Uint8Array> {
   const fd = openSync(path, 'wx', mode)
   try {
     let [offset, end] = [0, 0]
     for await (const chunk of content ?? []) {
       for (let [from, to] of dataIn(chunk, offset)) {
-        while (from < to) {
-          const part = [fd, chunk, from, to - from, offset + from] as const
-          from += blocks ? writeSync(...part) : (await writeAt(...part)).bytesWritten
-        }
+        while (from < to) from += await writePart(fd, chunk.subarray(from, to), offset + from)
         end = offset + to
       }
       offset += chunk.length
