@@ -161,7 +161,7 @@ class Handler implements BlocksHandler {
 
   /**
    * This node fetches with its own rights, and the answer tells that a block exists. It therefore fetches only for a
-   * pusher that may read every block, and only from a member that could have pushed the blocks itself.
+   * pusher that may read every block, and only from a member of the cell.
    */
   async #take(pusher: PeerId, from: PeerId, cids: readonly CID[], signal: AbortSignal): Promise<ReadonlySet<CID>> {
     const isAllowed = this.#init.filterFor?.(pusher) === undefined && this.#init.mayPush(from)

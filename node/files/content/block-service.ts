@@ -8,6 +8,7 @@ import {
   pushWindowOf,
   type Lease,
   type Push,
+  type PushSink,
 } from '../../../protocols/blocks/index.ts'
 import { openStream } from '../../../protocols/shared/open-stream.ts'
 import { Semaphore } from '../../../protocols/shared/semaphore.ts'
@@ -86,6 +87,18 @@ async function findTaken(store: BlockStore, cids: readonly CID[], run: StoredRun
   return taken
 }
 
+function createSink(store: BlockStore, members: MemberPorts): PushSink {
+  const runs = new WeakMap<Stream, ReturnType<typeof gatherRuns>>()
+  return {
+    matches,
+    async put(cid, bytes, stream) {
+      await runs.getOrInsertComputed(stream, () => gatherRuns(store, pushWindowOf(stream)))(cid, bytes)
+      members.transferred?.('pushed', 1, bytes.byteLength)
+      freeBuffer(bytes)
+    },
+  }
+}
+
 /** The client and the server of our block protocol, on this node's store. */
 export function createBlockService(init: {
   libp2p: Libp2p
@@ -106,7 +119,6 @@ export function createBlockService(init: {
     matches: inTurn(matches),
     judge: (peer, verdict) => members.judge(peer, verdict),
   })
-  const runs = new WeakMap<Stream, ReturnType<typeof gatherRuns>>()
   const handler = createBlocksHandler({
     libp2p,
     lanes,
@@ -114,14 +126,7 @@ export function createBlockService(init: {
       sizeOf: (cid) => store.sizeOf(cid),
       get: (cid) => readToSend(store, cid, log),
     },
-    sink: {
-      matches,
-      put: async (cid, bytes, stream) => {
-        await runs.getOrInsertComputed(stream, () => gatherRuns(store, pushWindowOf(stream)))(cid, bytes)
-        members.transferred?.('pushed', 1, bytes.byteLength)
-        freeBuffer(bytes)
-      },
-    },
+    sink: createSink(store, members),
     take: (from, cids, signal) => init.storeRun(from, cids, signal).then((run) => findTaken(store, cids, run)),
     mayPush: (peer) => members.mayPush(peer),
     authorizePush: (peer) => members.authorizePush?.(peer),

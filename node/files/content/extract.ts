@@ -1,4 +1,4 @@
-import { mkdirSync, renameSync, statSync, symlinkSync } from 'node:fs'
+import { linkSync, mkdirSync, renameSync, statSync, symlinkSync, unlinkSync } from 'node:fs'
 import { readdir, realpath } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
@@ -114,7 +114,9 @@ async function unpack(
       made.add(below)
     } else if (isOffered && placedBytes !== undefined) {
       for await (const steps of content!) onPlaced?.(steps.length * PLACED_STEP_BYTES)
-      renameSync(join(into, String(placedCount++)), tree.at(below))
+      // A rename would replace an earlier entry of the same name.
+      linkSync(join(into, String(placedCount)), tree.at(below))
+      unlinkSync(join(into, String(placedCount++)))
       entry.size = placedBytes
     } else await writeSparse(tree.at(below), { size: entry.size, content }, allowed & 0o666, mayBlock)
     if ((entry.mode ?? entry.mtime) !== undefined)

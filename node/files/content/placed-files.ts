@@ -1,6 +1,6 @@
 // `get` on the node's own machine lets the node write large files itself, which saves three copies of each byte. The
 // command names its hidden directory, and moves each file from there to its place.
-import { lstat, statfs } from 'node:fs/promises'
+import { lstat, statfs, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { CodedError, plainReasonOf } from '../../../protocols/shared/errors.ts'
@@ -58,7 +58,12 @@ async function findFileSystem(path: string, identity: string | undefined): Promi
   if (found?.isDirectory() !== true || identityOf(found) !== identity) return undefined
   if (Number(found.uid) !== process.geteuid?.() || (found.mode & 0o077n) !== 0n) return undefined
   const { type } = await statfs(path)
-  return isLocalFileSystem(type) ? type : undefined
+  if (!isLocalFileSystem(type)) return undefined
+  // A confined service sees directories to which it cannot write.
+  return writeFile(join(path, 'probe'), '', { flag: 'wx' }).then(
+    () => type,
+    () => undefined,
+  )
 }
 
 /** Yields a byte for each step that is written, and a last one when the file is complete and closed. */

@@ -16,7 +16,14 @@ import type { BlockStore } from '../blocks/index.ts'
 import { isDiskError, isOutOfRoom } from '../blocks/refusals.ts'
 import { Cancels } from './cancels.ts'
 import type { CellFirst } from './cell-first.ts'
-import { BLOCK_TIMEOUT_MS, MAX_BROADCASTS, PEER_SILENCE_MS, REASK_MS, REFUSAL_CHECK_MS } from '../constants.ts'
+import {
+  BLOCK_TIMEOUT_MS,
+  MAX_BROADCASTS,
+  PEER_SILENCE_MS,
+  REASK_MS,
+  REFUSAL_CHECK_MS,
+  IDLE_HEDGE_MS,
+} from '../constants.ts'
 import type { GetBlock, OnStored, StoredRun } from '../dag.ts'
 import { FetchError, type FetchProblem } from './fetch-problem.ts'
 import { Holders, type Holder, type HolderFacts } from './holders.ts'
@@ -117,11 +124,12 @@ export class Fetcher {
       signal.throwIfAborted()
       operation.root ??= cid
       const key = keyOf(cid.bytes)
+      let isLate = false
       do {
-        if (this.#runs.has(key)) await unlessAborted(this.#runs.get(key)!, signal)
+        if (this.#runs.has(key)) isLate = await outlasts(this.#runs.get(key)!, IDLE_HEDGE_MS, signal)
         const local = options.isRemote === true ? undefined : await this.#local(cid)
         if (local !== undefined) return handOver(cid, local, options)
-      } while (this.#runs.has(key))
+      } while (this.#runs.has(key) && !isLate)
       const fetch = (until: AbortSignal): Promise<Fetched> =>
         this.#fetches.run(key + suffix, until, (shared) => this.#remote(cid, operation, shared))
       const fetched = await (options.silenceMs !== undefined
@@ -382,6 +390,13 @@ class Operation {
   problemOf(cid: CID): FetchProblem | undefined {
     return this.#problem?.missing === cid.toString() ? this.#problem : undefined
   }
+}
+
+/** A run lasts as long as its holder sends, and another holder may be quicker for whoever waits for one of its blocks. */
+async function outlasts(run: Promise<unknown>, ms: number, signal: AbortSignal): Promise<boolean> {
+  const late = Promise.withResolvers<boolean>()
+  const timer = setTimeout(late.resolve, ms, true)
+  return unlessAborted(Promise.race([run.then(() => false), late.promise]), signal).finally(() => clearTimeout(timer))
 }
 
 /** A block stays in pooled memory only on its way to a socket. The links of a block are views of it, and may outlast that. */

@@ -66,7 +66,8 @@ export function shortenConnection(yamux: StreamMuxer): boolean {
 function sealSmallFrames(muxer: Muxer, tcp: Layer, socket: Socket): void {
   const [noise, send] = [muxer.maConn, muxer.send.bind(muxer)]
   muxer.send = (data) => {
-    const hasRoom = socket.writableLength + 2 * SMALL_BYTES < socket.writableHighWaterMark
+    const hasRoom =
+      socket.writableLength + 2 * data.byteLength + LENGTH_BYTES + TAG_BYTES < socket.writableHighWaterMark
     if (data.byteLength > HEADER_BYTES + SMALL_BYTES || !hasRoom || !isSentOut(noise) || !isSentOut(tcp))
       return send(data)
     const sealed = flat(noise.handshake!.encrypt(flat(data)))

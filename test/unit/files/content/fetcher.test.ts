@@ -1,5 +1,7 @@
 import { once } from 'node:events'
+import { mock } from 'node:test'
 import { expect } from 'chai'
+import { IDLE_HEDGE_MS } from '../../../../node/files/content/constants.ts'
 import { Fetcher } from '../../../../node/files/content/fetch/fetcher.ts'
 import { block } from '../../../helpers/content/gateway.ts'
 
@@ -25,6 +27,35 @@ describe('a search for a block', () => {
     held = bytes
     fetcher.stored(cid)
     expect(Buffer.from(await got)).to.deep.equal(bytes)
+  })
+})
+
+describe('a block that a slow run has claimed', () => {
+  afterEach(() => mock.timers.reset())
+
+  it('is fetched by itself for a reader that has waited long enough', async () => {
+    const { cid, bytes } = await block('slow')
+    const [asked, ended] = [Promise.withResolvers(), new AbortController()]
+    async function* find() {
+      yield bytes
+    }
+    const fetcher = new Fetcher({
+      client: { pending: () => 1, silentMs: () => 0, want: () => (asked.resolve(), once(ended.signal, 'abort')) },
+      helia: { blockstore: { get: find } },
+      cellFirst: { begin: () => () => [], inOrder: (peers) => peers },
+      store: { sizeOf: async () => undefined },
+      libp2p: { getPeers: () => [], getConnections: () => [] },
+      log: { forComponent: () => () => {} },
+    })
+    const run = fetcher.operation({ holders: ['slow'] }).storeRun([cid], ended.signal)
+    await asked.promise
+    mock.timers.enable({ apis: ['setTimeout'] })
+    const got = fetcher.operation()(cid, ended.signal)
+    mock.timers.tick(IDLE_HEDGE_MS)
+    mock.timers.reset()
+    expect(Buffer.from(await got)).to.deep.equal(bytes)
+    ended.abort()
+    expect((await run).size).to.equal(0)
   })
 })
 

@@ -71,6 +71,9 @@ describe('large files that the node places for `get`', () => {
     'a token': { call: { ...ON_SOCKET, caller: { kind: 'token' } } },
     'another directory under that path': { change: (offer) => ({ ...offer, intoId: '1:1' }) },
     'a path that the node does not see': { change: (offer) => ({ ...offer, into: `${offer.into}-unseen` }) },
+    'a directory to which the node cannot write': {
+      change: (offer) => (writeFileSync(join(offer.into, 'probe'), ''), offer),
+    },
     'a directory that others can enter': { change: (offer) => (chmodSync(offer.into, 0o755), offer) },
   }
   for (const [name, options] of Object.entries(refusals))
@@ -85,7 +88,9 @@ describe('large files that the node places for `get`', () => {
     expect(await get([file('a', large)], { change }).catch((error) => error)).to.include({ code: 'E_IO' })
     const short = file('a', large, { size: large.length + 1 })
     expect(await get([short]).catch((error) => error)).to.include({ code: 'E_TAR' })
+    expect(await get([...tree(), file('top/small', large)]).catch((error) => error)).to.include({ code: 'EEXIST' })
     expect(await readdir(directory.path)).to.eql([])
+    sentBytes = 0
     await get([file('a', large)])
     expect((await readFile(target)).equals(large) && sentBytes < 20_000).to.equal(true)
   })
