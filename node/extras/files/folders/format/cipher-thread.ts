@@ -18,7 +18,7 @@ type Name = keyof typeof NODE_JOBS
 type InitOf<N extends Name> = Parameters<(typeof NODE_JOBS)[N]>[0]
 type OutputOf<N extends Name> = Awaited<ReturnType<ReturnType<(typeof NODE_JOBS)[N]>>>
 
-/** The caller awaits each step before it takes the next, unless the steps are synchronous. It closes the job whatever happens. */
+/** The caller awaits each step before it takes the next, unless the job keeps them in order. It closes the job whatever happens. */
 export interface Job<Output> {
   step(parts: Uint8Array[], isLast: boolean): Promise<Output>
   close(): void

@@ -34,7 +34,6 @@ async function answer({ id, turn, start, parts, isLast }: Request, moved: Set<Ar
   }
 }
 
-/** No step waits for an event, so this ends before the next message is read. */
 async function answerAll(requests: Request[]): Promise<void> {
   const [replies, moved] = [[] as Reply[], new Set<ArrayBuffer>()]
   let sentAt = performance.now()
@@ -47,6 +46,10 @@ async function answerAll(requests: Request[]): Promise<void> {
   }
 }
 
-parentPort!.on('message', (message: Request[] | ArrayBuffer) =>
-  Array.isArray(message) ? void answerAll(message) : keepSpare(message),
-)
+/** A step may wait for the disk, and the requests of a later message must not overtake those behind it. */
+let answered = Promise.resolve()
+
+parentPort!.on('message', (message: Request[] | ArrayBuffer) => {
+  if (Array.isArray(message)) answered = answered.then(() => answerAll(message))
+  else keepSpare(message)
+})

@@ -1,5 +1,6 @@
 /** Fills a new file from its start. The caller syncs it afterwards. */
-import { closeSync, constants, openSync, statfsSync, writeSync } from 'node:fs'
+import { closeSync, constants, openSync, statfsSync, write, writeSync } from 'node:fs'
+import { promisify } from 'node:util'
 import { hasDirectIo } from '../../../../base/system/direct-io.ts'
 
 /** A smaller file is cheap to cache, and may well be read soon. */
@@ -10,13 +11,21 @@ function writeAll(fd: number, bytes: Uint8Array, position: number): void {
   for (let at = 0; at < bytes.length;) at += writeSync(fd, bytes, at, bytes.length - at, position + at)
 }
 
-/** A large file bypasses the page cache, which would cost fresh memory, and leave all the writing to the final sync. */
+/** V8 maps a resizable buffer by itself, so it begins at a page. */
+const newRun = (): Uint8Array => new Uint8Array(new ArrayBuffer(RUN_BYTES, { maxByteLength: RUN_BYTES }))
+
+/**
+ * A large file bypasses the page cache, which would cost fresh memory, and leave all the writing to the final sync. One run is
+ * gathered while the disk takes the one before it. The caller awaits each call before the next.
+ */
 export class FileFiller {
   readonly #fd: number
   /** Opening this path gives the same file with other flags. It is absent if the file goes through the cache. */
   #directPath: string | undefined
-  /** Gathers the bytes of a direct write. V8 maps a resizable buffer by itself, so it begins at a page. */
-  readonly #run: Uint8Array | undefined
+  /** The first buffer gathers the bytes of a direct write, and the second one is being written. */
+  readonly #runs: Uint8Array[] = []
+  /** Tells how many bytes of the second buffer the disk has taken. */
+  #writing: Promise<number> | undefined
   #gathered = 0
   #position = 0
 
@@ -30,22 +39,36 @@ export class FileFiller {
       return
     }
     this.#directPath = path
-    this.#run = new Uint8Array(new ArrayBuffer(RUN_BYTES, { maxByteLength: RUN_BYTES }))
+    this.#runs.push(newRun(), newRun())
   }
 
-  append(bytes: Uint8Array): void {
-    if (this.#run === undefined) return this.#writeCached(bytes)
+  async append(bytes: Uint8Array): Promise<void> {
+    if (this.#runs.length === 0) return this.#writeCached(bytes)
     for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, (at += RUN_BYTES - this.#gathered))
-      this.#run.set(part, this.#gathered)
+      this.#runs[0]!.set(part, this.#gathered)
       this.#gathered = (this.#gathered + part.length) % RUN_BYTES
-      if (this.#gathered === 0 && !this.#writeDirect(this.#run)) this.#writeCached(this.#run)
+      if (this.#gathered > 0) continue
+      await this.#endRun()
+      this.#runs.reverse()
+      // A failure is thrown when the next run is due.
+      ;(this.#writing = this.#writeDirect(this.#runs[1]!)).catch(() => undefined)
     }
   }
 
   /** Writes the rest, which need not be whole pages. */
-  end(): void {
-    if (this.#run !== undefined) this.#writeCached(this.#run.subarray(0, this.#gathered))
+  async end(): Promise<void> {
+    await this.#endRun()
+    if (this.#runs.length > 0) this.#writeCached(this.#runs[0]!.subarray(0, this.#gathered))
+  }
+
+  /** What a direct write has left goes through the cache, which also tells why the write was short. */
+  async #endRun(): Promise<void> {
+    if (this.#writing === undefined) return
+    const written = await this.#writing
+    this.#position += written
+    this.#writeCached(this.#runs[1]!.subarray(written))
+    this.#writing = undefined
   }
 
   #writeCached(bytes: Uint8Array): void {
@@ -53,20 +76,18 @@ export class FileFiller {
     this.#position += bytes.length
   }
 
-  /** @returns false if the system refuses direct I/O, or the file's mode forbids a second opening */
-  #writeDirect(run: Uint8Array): boolean {
-    if (this.#directPath === undefined) return false
+  /** @returns the bytes written, which are none if the system refuses direct I/O, or the file's mode forbids a second opening */
+  async #writeDirect(run: Uint8Array): Promise<number> {
+    if (this.#directPath === undefined) return 0
     let fd: number | undefined
     try {
-      // A job is not told when it is given up, so it keeps no descriptor between its steps.
+      // A job is not told when it is given up, so a write that outlasts its step has a descriptor of its own.
       fd = openSync(this.#directPath, constants.O_WRONLY | constants.O_DIRECT)
-      writeAll(fd, run, this.#position)
-      this.#position += run.length
-      return true
+      return (await promisify(write)(fd, run, 0, run.length, this.#position)).bytesWritten
     } catch (error) {
       if (fd !== undefined && (error as NodeJS.ErrnoException).code !== 'EINVAL') throw error
       this.#directPath = undefined
-      return false
+      return 0
     } finally {
       if (fd !== undefined) closeSync(fd)
     }

@@ -94,9 +94,9 @@ function cutFile({ reading, cutting }: { reading: Reading; cutting: ChunkOptions
 function writeFile({ fd, size: most, keys }: { fd: number; size: number; keys: readonly Keys[] }) {
   const [hash, filler] = [createHash('sha256'), new FileFiller(fd, most)]
   let [size, joined, piece] = [0, Buffer.alloc(0), 0]
-  return (leaves: Uint8Array[], isLast: boolean): Omit<Digests, 'checksum'> => {
+  const step = async (leaves: Uint8Array[], isLast: boolean): Promise<Omit<Digests, 'checksum'>> => {
     if (isLast) {
-      filler.end()
+      await filler.end()
       return { size, hash: hash.digest('hex') }
     }
     const length = leaves.reduce((sum, leaf) => sum + leaf.length, 0)
@@ -107,11 +107,15 @@ function writeFile({ fd, size: most, keys }: { fd: number; size: number; keys: r
     for (const chunk of decryptChunks(joined.subarray(0, length), keys[piece++]!)) {
       if ((size += chunk.length) > most) break
       hash.update(chunk)
-      filler.append(chunk)
+      await filler.append(chunk)
       free(chunk)
     }
     return { size, hash: '' }
   }
+  // The caller does not wait for one step before it takes the next. After a failure, no further step writes.
+  let last: ReturnType<typeof step> | undefined
+  return (leaves: Uint8Array[], isLast: boolean) =>
+    (last = last?.then(() => step(leaves, isLast)) ?? step(leaves, isLast))
 }
 
 export const NODE_JOBS = { ...JOBS, hashFile, cutFile, writeFile }

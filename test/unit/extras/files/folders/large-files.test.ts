@@ -3,6 +3,7 @@ import { hash, randomBytes } from 'node:crypto'
 import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { readerOf, refOf } from '../../../../../node/extras/files/folders/device/blocks.ts'
 import { FileFiller } from '../../../../../node/extras/files/folders/format/file-filler.ts'
 import { identityOf, readPieces, writePieces } from '../../../../../node/extras/files/folders/format/index.ts'
@@ -91,10 +92,17 @@ describe('a large file in the cipher thread', function () {
     const handle = await open(join(directory, 'direct'), 'wx')
     const filler = new FileFiller(handle.fd, 2 ** 30)
     const cuts = [0, 1, 65_537, 2 ** 21, 2 ** 22 + 5, plain.length]
-    for (const [index, end] of cuts.entries()) filler.append(plain.subarray(cuts[index - 1], end))
-    filler.end()
+    for (const [index, end] of cuts.entries()) await filler.append(plain.subarray(cuts[index - 1], end))
+    await filler.end()
     await handle.close()
     assert.ok((await readFile(join(directory, 'direct'))).equals(plain))
+  })
+
+  it('keeps its pieces in order while earlier ones wait for the disk', async () => {
+    const long = Buffer.concat([plain, plain, plain])
+    const pieces = await writePieces(put, keyring, Readable.from([long]), [], long.length)
+    await create('long', { ref: refOf(pieces), size: long.length, hash: hash('sha256', long) })
+    assert.ok((await readFile(join(directory, 'long'))).equals(long))
   })
 
   inFull.it('keeps the code of an error of the disk', async () => {
