@@ -125,7 +125,7 @@ export class Vault implements VersionStore {
     ).listChanges
     this.read = reader.read
     this.readInto = reader.readInto
-    this.#ahead = new SendAhead(device.node, cell)
+    this.#ahead = new SendAhead(device.node, this.address)
   }
 
   /** The home cell's last answer. */

@@ -18,7 +18,7 @@ describe('sending a large file before its commit', () => {
     }
     const head = { peerId: String(peerIdFromPrivateKey(await generateKeyPair('Ed25519'))), freeBytes }
     const ahead = { signal: new AbortController().signal, onSent: () => undefined }
-    const send = new SendAhead(node as never, 'home').senderFor(100 * MIB, head as never, ahead)
+    const send = new SendAhead(node as never, { id: 'folder', cell: 'home' }).senderFor(100 * MIB, head as never, ahead)
     const offer = async (count: number): Promise<number> => {
       await turn()
       for (let index = 0; index < count; index++) send?.(cid, new Uint8Array(MIB))
