@@ -156,7 +156,7 @@ export const SECTIONS: Record<string, Section> = {
       ]),
     ),
     method:
-      'One node adds the file, and a second on loopback pins and reads it. Each step is a command from its start, and `cat` writes into a pipe. For three copies, Kubo adds and two others pin at once. Kairos has synced its blocks when they are counted, and so has the syncing Kubo.',
+      'One node adds the file, and a second on loopback pins and reads it. Each step is a command from its start, and `cat` writes into a pipe. The nodes rest while the peers take their turns, so each round starts cold. For three copies, Kubo adds and two others pin at once. Kairos has synced its blocks when they are counted, and so has the syncing Kubo.',
     remarks: /^(Kubo|iroh|The figures)/,
   },
   tree: {

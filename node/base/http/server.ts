@@ -10,7 +10,7 @@ import { Dispatcher, type ApiCall, type Authorizer, type Ownership } from './dis
 import { Listener, type ListenerOptions } from './listener.ts'
 import { LocalCall, type CallOptions } from './local-call.ts'
 import type { NameOf } from './named-peers.ts'
-import type { DocumentOf, GivenParams, Route, RowOf } from './route.ts'
+import type { DocumentOf, GivenParams, Endpoint, Route, RowOf } from './route.ts'
 import { RouteTable, type ServedRoutes } from './route-table.ts'
 import type { Content, Handler, TypedBytes } from './serve.ts'
 import { UnixSocket } from './unix-socket.ts'
@@ -177,9 +177,12 @@ export class ApiHost {
     }
   }
 
-  async #call(route: Route, params: unknown, options: CallOptions): Promise<Content> {
+  /** @param asked - the library shares code with the commands, which may name a route by its endpoint */
+  async #call(asked: Route | Endpoint, params: unknown, options: CallOptions): Promise<Content> {
     if (this.#table === undefined) throw stillStarting()
-    if (this.#table.handlerOf(route) === undefined) await this.#table.load(route.path)
+    if (!('params' in asked) || this.#table.handlerOf(asked) === undefined) await this.#table.load(asked.path)
+    const route =
+      'params' in asked ? asked : this.#table.find(asked.path).routes.find(({ method }) => method === asked.method)!
     const call = new LocalCall(route, params, options, this.#stopping.signal)
     return this.#dispatcher.dispatch(this.#table.handlerOf(route), call)
   }
