@@ -87,7 +87,10 @@ export async function createWhole(
   const temporary = createTemporary(dirname(resolve(final)))
   try {
     const place = join(temporary.path, 'content')
-    await fill(place)
+    await fill(place).catch((error: NodeJS.ErrnoException) => {
+      // An error of a descriptor does not name its file.
+      throw error?.code === 'ENOSPC' ? Object.assign(error, { path: error.path ?? target }) : error
+    })
     if (!replaces) await refuseExisting(target)
     await rename(place, final).catch((error: unknown) => {
       throw Object.assign(error as Error, { path: target })

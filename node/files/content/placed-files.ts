@@ -1,7 +1,7 @@
 // `get` on the node's own machine lets the node write large files itself, which saves three copies of each byte. The
 // command names its hidden directory, and moves each file from there to its place.
 import { lstat, statfs, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { Readable } from 'node:stream'
 import { CodedError, plainReasonOf } from '../../../protocols/shared/errors.ts'
 import { afterSending } from '../../base/host/block-buffers.ts'
@@ -80,7 +80,7 @@ async function* place({ path, size, content }: TarEntry, file: string, mayBypass
     }
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).path !== file) throw cause
-    throw new CodedError('E_IO', `${path} cannot be saved: ${plainReasonOf(cause)}`, {
+    throw new CodedError('E_IO', `${path} cannot be saved in ${dirname(dirname(file))}: ${plainReasonOf(cause)}`, {
       hint: 'free some space, or choose another path',
     })
   }

@@ -34,6 +34,12 @@ describe('cli: the output that -o names', () => {
     expect(await createWhole('-', async () => undefined).catch(codeOf)).to.equal('E_USAGE')
   })
 
+  it('is named in the error of a full disk', async () => {
+    const file = join(directory, 'out')
+    const fill = () => Promise.reject(Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' }))
+    expect(await createWhole(file, fill).catch((error) => error)).to.include({ code: 'ENOSPC', path: file })
+  })
+
   it('is a new file with the given mode, and replaces another only when told', async function () {
     needs(this, 'POSIX')
     const file = join(directory, 'out')
