@@ -99,8 +99,11 @@ export function claimText({ kind, id = '', expires }: PinClaim): string {
   return `${who[kind] ?? kind}${expires === null ? '' : `, until ${expires}`}`
 }
 
-export function remainingText(cid: string, claims: readonly PinClaim[]): string {
-  const by = claims.length === 0 ? '' : `: it is claimed by ${claims.map(claimText).join('; ')}`
+/** @param added - the names under which the content is still a version. They count as a part of the owner's claim. */
+export function remainingText(cid: string, claims: readonly PinClaim[], added: readonly string[] = []): string {
+  const asNames = added.length === 0 ? '' : `, who has added it as ${someOf(added)}`
+  const texts = claims.map((claim) => claimText(claim) + (claim.kind === 'owner' ? asNames : ''))
+  const by = claims.length === 0 ? '' : `: it is claimed by ${texts.join('; ')}`
   return printable(`${cid} stays pinned${by}`)
 }
 

@@ -96,6 +96,7 @@ describe('the library of a node', () => {
     expect((await kairos('pin', 'ls')).stdout).to.match(/third, (first, second|second, first)/)
     const { stdout } = await kairos('pin', 'rm', 'third')
     expect(stdout).to.include('removed the name third').and.include(`${cid} stays pinned`)
+    expect(stdout).to.match(/the owner.*, who has added it as (first, second|second, first)\n/)
     await north.unpin('first')
     expect(await pins.get({ path: cid })).to.include({ replicationMin: 1, replicationMax: 1, expires })
     expect(textOf(await north.cat('second'))).to.equal('Twice.')

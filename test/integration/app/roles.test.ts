@@ -74,7 +74,8 @@ describe('a mesh with a node of each role', () => {
 
   it('shows no warning in a query of all doctors, whose advice is a note in JSON too', async () => {
     const line = ['query', 'doctor', '--all']
-    expect(await stage.did('one', line))
+    const table = await stage.did('one', line)
+    expect(table, table)
       .to.match(/^one +note +backup /m)
       .and.not.match(/^\w+ +(warn|bad) /m)
     expect(await stage.did('one', [...line, '--where', 'verdict=note', '--json'])).to.contain('"verdict":"note"')

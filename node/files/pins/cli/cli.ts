@@ -224,9 +224,12 @@ async function remove(io: Io, text: string, allClaims: true | undefined, show: S
   const stays = 'isPinned' in document && document.isPinned
   const said = isDone && stays ? `${follow.name} is followed no more; ` : ''
   const [{ remaining = [] }, versions] = [document, ('versions' in document && document.versions) || []]
+  const added = Object.keys(('added' in document && document.added) || {})
+  const others = added.filter((name) => !versions.some((dropped) => dropped.name === name))
   await show(document, () => {
     if (io.flags.quiet !== undefined) return cid
-    const outcome = stays || remaining.length > 0 ? `${said}${remainingText(cid, remaining)}` : `unpinned ${cid}`
+    const outcome =
+      stays || remaining.length > 0 ? `${said}${remainingText(cid, remaining, others)}` : `unpinned ${cid}`
     return [outcome, ...droppedText(versions)].join('\n')
   })
   if (remaining.some(({ kind }) => kind !== 'owner' && kind !== 'name') && io.flags.json === undefined)
