@@ -7,7 +7,8 @@ import type { Credentials } from './verifier.ts'
 const MAX_OF_GROUP = 1024
 
 /** `isBarred` is what held at the handshake. A peer that `isDismissed` knows that its cell has lost its seat. */
-type AdmittedPeer = Admitted & Required<Credentials> & { isBarred?: boolean; isDismissed?: true }
+type AdmittedPeer = Admitted &
+  Required<Credentials> & { revocationsKnown: number; isBarred?: boolean; isDismissed?: true }
 
 /** The last verdict on each peer with its credentials, so that a new fact can be applied to a peer that is connected. */
 export class AdmittedPeers {

@@ -121,6 +121,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   readonly #unsupported = new Map<string, Member>()
   /** The version of the chain that its current policy needs. */
   #neededVersion = 1
+  #revocationsKnown = 0
 
   constructor(init: MembershipInit) {
     super()
@@ -265,6 +266,17 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
       throw refuse('E_ADMISSION_UNAVAILABLE', 'the peer must connect again')
   }
 
+  /**
+   * Checks a peer that has just connected, if a revocation came after its verdict. A peer can prolong its handshake, and
+   * no review reaches it meanwhile.
+   *
+   * @throws {CodedError} its refusal
+   */
+  async reviewNewcomer(peer: PeerId): Promise<void> {
+    const admitted = this.admitted.get(peer.toString())
+    if (admitted !== undefined && admitted.revocationsKnown < this.#revocationsKnown) await this.#verify(peer, admitted)
+  }
+
   /** Whether the peer was admitted without the word of its cell. */
   isUnchecked(peerId: string): boolean {
     return this.admitted.get(peerId)?.kind === 'unchecked'
@@ -278,6 +290,7 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
 
   noteRevoked({ added, stored }: Taken): void {
     stored.catch(this.#fatal)
+    this.#revocationsKnown += added.length
     for (const detail of added) {
       const { cell = detail.cell } = this.#known.get(detail.peerId, this.#clock.now()) ?? {}
       const chain = this.admitted.get(detail.peerId)?.chain ?? []
@@ -402,9 +415,10 @@ export class Membership extends TypedEventEmitter<MembershipEvents> {
   }
 
   async #verify(remote: PeerId, { chain = [], lineage = [] }: Credentials): Promise<Member> {
+    const revocationsKnown = this.#revocationsKnown
     const verdict = await this.verifier.verify(remote, { chain, lineage })
     await this.former.load()
-    this.admitted.add({ ...verdict, chain, lineage })
+    this.admitted.add({ ...verdict, chain, lineage, revocationsKnown })
     return verdict.member
   }
 

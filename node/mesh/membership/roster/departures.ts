@@ -18,12 +18,13 @@ const QUESTIONS = 4
  */
 export function watchDepartures({ membership, network, chain, cellState }: NodeContext): () => void {
   const { verifier, self } = membership
+  const hangUp = (peer: PeerId): Promise<void> => network.libp2p.hangUp(peer).catch(() => undefined)
   const reviewInTurn = async (cell: string, revoked?: string): Promise<void> => {
-    for (const peer of network.libp2p.getPeers())
-      await membership.review(peer, cell, revoked).catch(() => network.libp2p.hangUp(peer).catch(() => undefined))
+    for (const peer of network.libp2p.getPeers()) await membership.review(peer, cell, revoked).catch(() => hangUp(peer))
   }
   const review = (cell: string, revoked?: string): void => void reviewInTurn(cell, revoked)
   const onConnect = ({ detail }: CustomEvent<PeerId>): void => {
+    membership.reviewNewcomer(detail).catch(() => hangUp(detail))
     const { peerId = '', cell = '' } = membership.member(detail) ?? {}
     if (verifier.signersOf(cell).includes(peerId)) review(cell)
   }

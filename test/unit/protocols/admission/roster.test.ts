@@ -181,6 +181,19 @@ describe('admission: the roster of another cell', () => {
     expect(await verdict(guest, chain)).to.equal('none')
   })
 
+  it('applies a revocation that comes between the verdict on a peer and the end of its handshake', async () => {
+    const { m, one, guest, says, withoutFounder, start } = await scene()
+    const { beta, verdict } = await start()
+    expect(await verdict(guest, [await certify(m, m.alpha, guest, { role: 'light' })])).to.equal('none')
+    expect(await verdict(m.alpha, [])).to.equal('none')
+    const reviews = () =>
+      Promise.all([guest, m.alpha].map(({ peerId }) => codeThrownBy(() => beta.reviewNewcomer(peerId))))
+    says.set(one.id, { [m.alpha.id]: { role: 'full', rights: [], status: 'revoked', since: NOW + 1 } })
+    expect(await reviews()).to.deep.equal(['none', 'none'])
+    beta.noteRecord(withoutFounder)
+    expect(await reviews()).to.deep.equal(['E_CERT_REVOKED', 'E_CERT_REVOKED'])
+  })
+
   it('gives way to a carried line only for the named cell, with a limit until the vote, and never for a revoked key', async () => {
     const { m, guest, withoutFounder, start } = await scene()
     const chain = [await certify(m, guest, guest)]
