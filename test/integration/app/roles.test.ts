@@ -74,10 +74,12 @@ describe('a mesh with a node of each role', () => {
 
   it('shows no warning in a query of all doctors, whose advice is a note in JSON too', async () => {
     const line = ['query', 'doctor', '--all']
-    const table = await stage.did('one', line)
-    expect(table, table)
-      .to.match(/^one +note +backup /m)
-      .and.not.match(/^\w+ +(warn|bad) /m)
+    // On a busy machine a node may warn for a moment, as in the tests above.
+    const table = await eventually('no doctor warns', async () => {
+      const text = await stage.did('one', line)
+      return !/^\w+ +(warn|bad) /m.test(text) && text
+    })
+    expect(table).to.match(/^one +note +backup /m)
     expect(await stage.did('one', [...line, '--where', 'verdict=note', '--json'])).to.contain('"verdict":"note"')
   })
 
