@@ -68,10 +68,13 @@ async function runTogether(some: string[], options: string[]): Promise<void> {
     results.push((await runMocha('mocha', [MOCHA, ...group, ...options, ...flags], { env: { TEST_EXTRAS } })).counts)
 }
 
-async function runOne(dealt: string, worker: number): Promise<void> {
+async function runOne(dealt: string, worker: number, yields = false): Promise<void> {
   const player = findPlayer(dealt)
   const TEST_EXTRAS = chooseExtras(player.file)
-  const { counts, output } = await runSeparately(player.file, [...flags, ...player.flags], worker, { TEST_EXTRAS })
+  const { counts, output } = await runSeparately(player.file, [...flags, ...player.flags], worker, {
+    env: { TEST_EXTRAS },
+    yields,
+  })
   process.stdout.write(output)
   results.push(counts)
   if (passedList !== undefined && counts.failures + counts.pending === 0) appendFileSync(passedList, `${dealt}\n`)
@@ -99,14 +102,24 @@ const direct = files.filter((file) => findPlace(file).tier.launcher === undefine
 const withMode = (...modes: Mode[]) => direct.filter((file) => modes.includes(findPlace(file).mode))
 // Some unit tests measure the heap, so they share no worker with the nodes of the slower tiers.
 const isQuick = (file: string) => findPlace(file).tier === TIERS['quick'] || QUICK.includes(file)
-for (const some of [withMode('shared').filter(isQuick), withMode('shared').filter((file) => !isQuick(file))])
-  await runTogether(some, ['--parallel', '--jobs', String(JOBS)])
+const inParallel = ['--parallel', '--jobs', String(JOBS)]
+await runTogether(withMode('shared').filter(isQuick), inParallel)
+// Real nodes leave a sixth of the cores idle. Simulated files fill that, because their time is virtual and cannot run out.
+const simulated = withMode('simulated')
+const real = withMode('shared').filter((file) => !isQuick(file))
+let isRealOver = real.length === 0
+const filling = (async () => {
+  while (!isRealOver && simulated.length > 0) await runOne(simulated.shift()!, 0, true)
+})()
+await runTogether(real, inParallel)
+isRealOver = true
 // Mocha takes only one selection of tests, so the stories stay together if the user has given one.
 const selects = flags.some((flag) => /^(?:-[gf]|--f?grep)/.test(flag))
-const separate = withMode('separate', 'simulated').flatMap((file) => (selects ? [file] : dealOut(file)))
+const separate = [...withMode('separate'), ...simulated].flatMap((file) => (selects ? [file] : dealOut(file)))
 // Single stories are short, so they fill the end of the run.
 separate.sort((a, b) => Number(a.endsWith('.story')) - Number(b.endsWith('.story')))
 await runInPool(separate.filter((dealt) => !passed.includes(dealt)).values(), JOBS, runOne)
+await filling
 await runTogether(withMode('serial'), [])
 
 const total = addCounts(results)

@@ -43,7 +43,7 @@ export async function searchTests(names: string[], { seed, jobs, minutes }: Sear
   await runInPool(drawSeeds(), Math.min(jobs, JOBS), async (next, worker) => {
     const { file, rounds } = targets[next % targets.length]!
     const env = { TEST_SEED: String(next), TEST_ROUNDS: String(rounds) }
-    const { counts, output } = await runSeparately(file, [], worker, env)
+    const { counts, output } = await runSeparately(file, [], worker, { env })
     const replay = `TEST_SEED=${next} TEST_ROUNDS=${rounds} npm test -- ${file}`
     console.log(counts.failures === 0 ? `passed: ${replay}` : `${output}\nFAILED: ${replay}`)
     runs++
