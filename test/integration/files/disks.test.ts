@@ -153,10 +153,11 @@ describe('a node alone', function () {
   it('names a member in a query that neither it nor a light node has met', async () => {
     await enter('lamp')
     await stage.run('lamp')
-    for (const asker of ['one', 'lamp'])
-      for (const flags of [['--all'], ['--peer', 'away']])
-        await eventually(`${asker} names it`, async () =>
-          /away +E_/.test((await stage.kairos(asker, ['query', 'status', ...flags])).stdout),
-        )
+    const names = (asker: string, ...flags: string[]) =>
+      eventually(`${asker} names it`, async () =>
+        /away +E_/.test((await stage.kairos(asker, ['query', 'status', ...flags])).stdout),
+      )
+    // Each query waits for the member until its time is up, so they run together.
+    await Promise.all(['one', 'lamp'].flatMap((asker) => [names(asker, '--all'), names(asker, '--peer', 'away')]))
   })
 })
