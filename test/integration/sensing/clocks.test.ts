@@ -5,7 +5,7 @@ import { document } from '../../helpers/processes.ts'
 const ALL_IN_STEP = /^T_global {2}1\.00 {2}locked, with 3 of 3 voters in step; signed in epoch \d+$/m
 const ONE_MISSING = /^T_global {2}0\.67 {2}locked, with 2 of 3 voters in step; signed in epoch \d+$/m
 
-// The other roles, sleepers and several operators are tried in virtual time (test/simulated/clocks.test.ts).
+// The other roles, sleepers, several operators and more wrong clocks are tried in virtual time (test/simulated/clocks.test.ts).
 describe('the clocks of three machines without a sensor', function () {
   this.timeout(300_000)
   let mesh
@@ -54,18 +54,10 @@ describe('the clocks of three machines without a sensor', function () {
     await mesh.shows('desk', ALL_IN_STEP)
   })
 
-  for (const [name, sign] of [
-    ['nas', '+'],
-    ['desk', '-'],
-  ])
-    it(`name ${name} while its clock is ${sign}1 h off`, async () => {
-      mesh.setClock(name, Number(`${sign}3600000`))
-      await mesh.shows(
-        'attic',
-        ONE_MISSING,
-        new RegExp(`^${name} +0\\.00 +\\${sign}.* out of step: set its clock`, 'm'),
-      )
-      mesh.setClock(name, 0)
-      await mesh.shows('attic', ALL_IN_STEP)
-    })
+  it('name the validator while its clock is an hour behind', async () => {
+    mesh.setClock('desk', -3_600_000)
+    await mesh.shows('attic', ONE_MISSING, /^desk +0\.00 +-.* out of step: set its clock/m)
+    mesh.setClock('desk', 0)
+    await mesh.shows('attic', ALL_IN_STEP)
+  })
 })
