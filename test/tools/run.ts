@@ -9,7 +9,7 @@ import { runWithCoverage } from './runner/coverage.ts'
 import { findFeatureTests } from './runner/features.ts'
 import { JOBS } from './runner/jobs.ts'
 import { MOCHA, runMocha, runSeparately } from './runner/mocha.ts'
-import { slowestFirst } from './runner/order.ts'
+import { inRounds, slowestFirst } from './runner/order.ts'
 import { runInPool } from './runner/pool.ts'
 import { dealOut, findPlayer } from './runner/stories.ts'
 import { filesOf, findPlace, QUICK, TIERS, type Mode } from './tiers.ts'
@@ -111,7 +111,7 @@ let isRealOver = real.length === 0
 const filling = (async () => {
   while (!isRealOver && simulated.length > 0) await runOne(simulated.shift()!, 0, true)
 })()
-await runTogether(real, inParallel)
+for (const round of inRounds(real, JOBS)) await runTogether(round, inParallel)
 isRealOver = true
 // Mocha takes only one selection of tests, so the stories stay together if the user has given one.
 const selects = flags.some((flag) => /^(?:-[gf]|--f?grep)/.test(flag))

@@ -1,7 +1,10 @@
 /** These files take longest. They start first, so that a run does not end with one of them alone. */
 const SLOWEST = [
   'integration/app/verbs',
+  'integration/app/tutorials',
   'integration/ops/restore-every-feature',
+  'integration/released/switch',
+  'integration/ops/sealing',
   'faults/extras/update',
   'searches/extras/folders-verbs',
   'long/extras/update-neighbours',
@@ -11,6 +14,10 @@ const SLOWEST = [
   'faults/cell',
   'integration/files/disks',
   'integration/mesh/recovery-page',
+  'integration/extras/ops/replace',
+  'integration/released/released-together',
+  'integration/sensing/mesh-reference-sites',
+  'faults/mesh',
   'searches/world-seeds',
   'long/lifetime',
   'searches/damage',
@@ -27,4 +34,13 @@ const SLOWEST = [
 
 export function slowestFirst(files: string[]): string[] {
   return [...new Set([...SLOWEST.filter((file) => files.includes(file)), ...files])]
+}
+
+/** A worker's heap grows with each file, and makes its collections and the starts of its processes slower. */
+const FILES_OF_WORKER = 16
+
+/** Deals the files into rounds that each get new workers. Every round keeps the order, so it begins with its slowest file. */
+export function inRounds(files: string[], workers: number): string[][] {
+  const count = Math.ceil(files.length / (workers * FILES_OF_WORKER))
+  return [...Map.groupBy(files, (_, at) => at % count).values()]
 }
