@@ -112,7 +112,7 @@ function tellOfSharing(io: Io, { shared, hosts = [], pinName, ...flags }: Job): 
     warn(io, `Others cannot read this version by name yet. ${kairos('status')} shows who is away, or what is awaited.`)
   const next = shared
     ? ` as @${shared.cell}/${pinName}; repeat this command to publish a new version`
-    : ` by its CID, which ${kairos('share ls')} shows them; with one path, --name NAME shares a name too`
+    : ` by its CID, which ${kairos('share ls')} shows them; with one path, add --name NAME to share a name too`
   advise(io, `shared with ${readers.join(', ')}${next}`)
 }
 
