@@ -3,6 +3,7 @@ import { peerIdFromString } from '@libp2p/peer-id'
 import { cidText } from '../../../consensus/light/text.ts'
 import type { Verdict } from '../../../protocols/shared/verdict.ts'
 import { announcedHeads } from '../../mesh/cell/command-versions.ts'
+import { earlySleepHeads } from '../../mesh/cell/members/sleep-mark.ts'
 import { version } from '../../base/host/version.ts'
 import { loadNameReaders } from '../../mesh/network/limit-rules.ts'
 import { createNetwork } from '../../mesh/network/network.ts'
@@ -30,6 +31,7 @@ export interface Connected {
 export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Connected> {
   const { events, metrics, log, features, late } = runtime
   const { database, membership, privateKey } = stored
+  const beforeCell = earlySleepHeads(runtime.paths)
   await loadNameReaders()
   const network = await runtime.life.start('network', async () =>
     createNetwork({
@@ -46,7 +48,7 @@ export async function startNetwork(runtime: Runtime, stored: Stored): Promise<Co
       nextSequence: sequenceOf(stored.clock),
       heads: () => ({
         ...headsOf(runtime),
-        ...(late.cell && membership.names.heads(membership.self.cell)),
+        ...(late.cell ? membership.names.heads(membership.self.cell) : beforeCell),
         ...membership.verifier.held.heads(),
         ...(stored.clock.isUnconfirmed && { clock: stored.clock.jumpMs > 0 ? 'ahead' : 'behind' }),
       }),

@@ -4,7 +4,7 @@ import type { PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { Cell, EngineRefusal, type DesiredMember, type EngineStatus } from '../../../consensus/raft/index.ts'
 import type { MeshState } from '../../../consensus/chain/types.ts'
-import { DIVIDER, FOUNDER_RAFT_ID } from '../../../consensus/cell-state/index.ts'
+import { DIVIDER, FOUNDER_RAFT_ID, generationOf } from '../../../consensus/cell-state/index.ts'
 import { adviceOf, hintOf, kairos } from '../../../protocols/shared/advice.ts'
 import type { RaftTransport } from '../../../protocols/raft/index.ts'
 import { CodedError, codeOf, messageOf } from '../../../protocols/shared/errors.ts'
@@ -304,6 +304,8 @@ export class NodeCell implements CellService {
   async #admit(peer: PeerId, incarnation: Uint8Array) {
     if (this.#cell === undefined)
       throw new CodedError('E_NO_QUORUM', 'the node that was asked has not joined the cell either')
+    if (generationOf(this.state.tree) !== undefined && this.#init.headsOf(peer.toString()) === undefined)
+      throw new CodedError('E_NO_QUORUM', 'the node has not yet reported whether it sleeps')
     const admitted = await this.#admin.admit(peer, incarnation)
     // The node gets its Raft id only after this, so it never votes.
     await restoreSleeper(this.state, peer.toString(), this.#init.headsOf(peer.toString()))

@@ -73,6 +73,7 @@ describe('a member that returns to its cell', function () {
     }
     await mesh.confirm('sensor', 'desk')
     await mesh.succeeds('desk', 'kv', 'set', 'key', '2')
+    expect((await rows('desk')).filter(({ sleeps }) => sleeps)).to.have.length(2)
     await Promise.all(['laptop', 'sensor', 'desk'].map((name) => mesh.end(name)))
     await mesh.run('desk')
     await mesh.succeeds('desk', 'members')

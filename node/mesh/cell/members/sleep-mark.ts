@@ -17,6 +17,10 @@ const HEAD = 'sleeps'
 
 type SleepMarkInit = Pick<CellServiceInit, 'root' | 'membership' | 'onFatal'>
 
+/** For the time before the cell has started. A member may admit this node on the first status that it has got. */
+export const earlySleepHeads = (paths: { root: string }): Record<string, string> =>
+  readSleeps(paths) ? { [HEAD]: '1' } : {}
+
 export class SleepMark {
   readonly #init: SleepMarkInit
   readonly #writes = new Semaphore(1)
