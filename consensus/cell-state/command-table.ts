@@ -10,7 +10,7 @@ import type { Refusal, Result } from './records.ts'
 const MAX_LARGE_COMMAND_BYTES = 262_144
 const LARGE_SINCE = 6
 /** How many commands each released version has. Members that announce the same version must know the same types. */
-const FROZEN_COUNTS: readonly number[] = [15, 2, 4, 5, 48, 27, 18, 10, 4, 3, 9]
+const FROZEN_COUNTS: readonly number[] = [15, 2, 4, 5, 48, 27, 18, 10, 4, 3, 9, 8]
 /** An unknown type halts the member from this version on. Released members skip an unknown type of an earlier version. */
 const HALTS_SINCE = 8
 
