@@ -1,4 +1,4 @@
-// Types the commands of a page in docs/start, and compares each screen with the page. `RECORD=1` rewrites the page instead.
+// Types the commands of a page, and compares each screen with the page. `RECORD=1` rewrites a page in docs/start instead.
 import { expect } from 'chai'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -32,14 +32,24 @@ const essence = (text: string): string =>
     .replaceAll(/ +/g, ' ')
     .trim()
 
-describe('a page in docs/start, on a terminal,', () => {
+/** On a page, `…` stands for any text. */
+const patternOf = (expected: string): RegExp =>
+  new RegExp(
+    `^${essence(expected)
+      .split(/\s*…\s*/)
+      .map(RegExp.escape)
+      .join('[^]*')}$`,
+  )
+
+describe('a page for newcomers, on a terminal,', () => {
   for (const [file, machines] of [
-    ['first-hour.md', ['desk', 'laptop', 'pi', 'nas']],
-    ['owners.md', ['alpha', 'beta', 'gamma']],
+    ['README.md', ['desk', 'lab']],
+    ['docs/start/first-hour.md', ['desk', 'laptop', 'pi', 'nas']],
+    ['docs/start/owners.md', ['alpha', 'beta', 'gamma']],
   ] as const)
     it(`goes as ${file} shows it (short)`, () =>
       withInternet(async (internet) => {
-        const path = join(ROOT, 'docs/start', file)
+        const path = join(ROOT, file)
         const page = await readFile(path, 'utf8')
         const router = await internet.router()
         const terminals = new Map<string, Terminal>()
@@ -53,18 +63,19 @@ describe('a page in docs/start, on a terminal,', () => {
           const code = expected.startsWith('error ') ? 2 : 0
           let seen = await terminal.type(line)
           const isRight = () =>
-            seen.code === code && (IS_RECORDING || essence(printed(seen.screen, terminal.home)) === essence(expected))
+            seen.code === code &&
+            (IS_RECORDING || patternOf(expected).test(essence(printed(seen.screen, terminal.home))))
           if (SETTLES.test(typed) && !isRight())
             await eventually(typed, async () => ((seen = await terminal.type(line)), isRight())).catch(() => undefined)
           expect(seen.code, `${name}$ ${typed}\n${seen.screen}`).to.equal(code)
           const shown = printed(seen.screen, terminal.home)
-          if (!IS_RECORDING) expect(essence(shown), `${name}$ ${typed}`).to.equal(essence(expected))
+          if (!IS_RECORDING) expect(essence(shown), `${name}$ ${typed}\n${shown}`).to.match(patternOf(expected))
           screens.push(`${name}$ ${typed.replace(ID, last.id)}\n${shown}${shown === '' ? '' : '\n'}`)
           last.ticket = TICKET.exec(seen.screen)?.[0] ?? last.ticket
           last.id = ID.exec(seen.screen)?.[0] ?? last.id
         }
         expect(screens.filter((screen) => screen.includes('Joined the mesh'))).to.have.length(machines.length - 1)
-        if (IS_RECORDING)
+        if (IS_RECORDING && file !== 'README.md')
           await writeFile(
             path,
             page.replaceAll(STEP, () => screens.shift()!),
