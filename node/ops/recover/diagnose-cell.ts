@@ -149,13 +149,17 @@ function takeOver(problem: string, { self, refusals }: RunningFacts, cell: CellF
   const away = votersOf(cell).filter(({ isConnected }) => !isConnected)
   // A voter that refuses this node runs, so --lost would be refused.
   const silent = listNames(away.filter((one) => !isAmong(refusals, one)))
-  const ifLost = silent.length === 0 ? '' : suggest` ${giveUp(silent)}.`
+  // Each premise has its own advice, because `withReturn` replaces one of them.
+  const ifLost = silent.length === 0 ? [] : [suggest`${giveUp(silent)}.`]
   const ifReplaced = suggest`If the machines of the cell were replaced, ${fetchLine('on a new machine', { on: 'fellow' }, 'replaced')}.`
   if (cell.hasMetUnknownFellow && namesNobody(request))
-    return stuck(
-      'A node that this one does not know claims to be of its cell, so the cell may have gone on with other machines.',
-      suggest`${ifReplaced}${ifLost}`,
-    )
+    return planOf({
+      problems: [
+        'A node that this one does not know claims to be of its cell, so the cell may have gone on with other machines.',
+      ],
+      advice: [ifReplaced, ...ifLost],
+      outlook: 'stuck',
+    })
   if (request.backup !== undefined) return restorePlan(problem, request.backup, request, cell)
   // A voter is also without its log while `recover` runs there, so only a person can tell that the log is lost.
   const cause =
@@ -164,13 +168,12 @@ function takeOver(problem: string, { self, refusals }: RunningFacts, cell: CellF
       : 'They run another history, which has no leader either.'
   const ifDamaged =
     silent.length === 1
-      ? suggest` If it does not start because its stores are damaged, run ${recoverWith(['--keep', self.name], { if: 'damaged' })} here first.`
-      : ''
+      ? [
+          suggest`If it does not start because its stores are damaged, run ${recoverWith(['--keep', self.name], { if: 'damaged' })} here first.`,
+        ]
+      : []
   // A node that reaches no fellow cannot tell a lost cell from one that has gone on, which a new generation would split.
-  const ways =
-    cell.fellows.length === 0
-      ? suggest` ${ifReplaced}${ifLost}${ifDamaged}`
-      : suggest`${ifLost}${ifDamaged} ${ifReplaced}`
+  const ways = cell.fellows.length === 0 ? [ifReplaced, ...ifLost, ...ifDamaged] : [...ifLost, ...ifDamaged, ifReplaced]
   if (namesNobody(request) && !mayPresume(request))
     return planOf({
       problems: [problem],
@@ -181,7 +184,8 @@ function takeOver(problem: string, { self, refusals }: RunningFacts, cell: CellF
             ]
           : [
               ...warnOfRemoval(cell),
-              suggest`${startThem(away)}, or use ${connectTo(onNodes(...listNames(away)))} if an address has changed.${ways}`,
+              suggest`${startThem(away)}, or use ${connectTo(onNodes(...listNames(away)))} if an address has changed.`,
+              ...ways,
             ],
       outlook: 'stuck',
     })

@@ -526,6 +526,10 @@ describe('the plan that doctor shows', () => {
     expect(commands({ ...survivor(), isStranded: true })).to.include.members(['join TICKET', 'recover --accept LINE'])
   })
 
+  it('also tells such a node how to give up voters that are lost', () => {
+    expect(commands({ ...survivor(), isStranded: true })).to.include('recover --lost one three')
+  })
+
   it('points to the command if that has steps to take', () => {
     const facts = household({ clock: { system: 'now', isBehindRecords: true } })
     expect(commands(facts)).to.deep.equal(['recover'])
