@@ -4,8 +4,8 @@ import { SECTIONS, type Row } from './results-rows.ts'
 
 const INTRODUCTION = `# Benchmarks
 
-Each heading names a group. \`npm run bench -- GROUP\` prints all its figures and their targets, and \`--write\` also updates
-this page, which compares Kairos with other programs and with its source documents. The method stands in or after each table. Times and ratios depend strongly on the CPU, and a ratio can differ by a quarter between two runs on shared cores. Figures are rounded, and ratios come from the exact values. Unless a group says otherwise, it was
+Each heading names a group. \`npm run bench -- GROUP\` prints all its figures, their targets and the details of its method, and \`--write\` also updates
+this page. Nodes and peers share one machine. Times and ratios depend strongly on the CPU, and a ratio can differ by a quarter between two runs. Ratios come from the exact values. Unless a group says otherwise, it was
 measured on these days and on this machine:`
 const COLUMNS = ['task', 'Kairos', 'peer', 'Kairos is']
 const TIME_UNITS = ['s', 'ms', 'µs']

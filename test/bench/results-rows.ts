@@ -38,6 +38,7 @@ const listVersionRows = (files: number): Row[] => {
   ]
 }
 const NONE = /^$/
+const PEER = /^(etcd|Kubo|IPFS Cluster|Syncthing|The peer)\b/
 const ONE = 'one client: writes of 256 B'
 const MANY = '64 clients: writes of 256 B'
 const PINS = '100 of 1 KiB by 16 clients'
@@ -53,19 +54,23 @@ export const SECTIONS: Record<string, Section> = {
         ['idle full node, RSS*', 'idle light node, RSS*', 'light node with one signal*'],
       ],
     ],
-    method: 'The time is a median, from the start of the process until the node is ready. Memory is the resident size.',
+    method: 'The time is a median, and memory is the resident size.',
     remarks: NONE,
   },
   idle: {
     rows: [
       ['an idle day: bytes written; syncs; CPU time', ['written in a day', 'syncs in a day', 'CPU time in a day']],
     ],
+    method: 'A lone full node without a signal is watched under strace for minutes, so rarer work may be missed.',
+    remarks: NONE,
   },
   writes: {
     rows: ['a 49.98 Hz signal', 'noise'].map((signal) => [
       `written in a day with ${signal}: light site; full node`,
       ['light site', 'full node'].map((role) => `written in a day with ${signal}: ${role}`),
     ]),
+    method: 'Linux’s `write_bytes` of some minutes is scaled to a day, which misses rare compactions.',
+    remarks: NONE,
   },
   soak: {
     rows: [
@@ -73,26 +78,31 @@ export const SECTIONS: Record<string, Section> = {
         'private memory under a mixed load: median; at the end; slope; slope for an hour of the run',
         ['private memory, median', 'private memory at the end', 'private memory, slope', 'private memory, slope for *'],
       ],
-      [`its parts: ${MEMORY_PARTS.join('; ')}`, MEMORY_PARTS.map((part) => `${part}, median`)],
-      ['their slopes', MEMORY_PARTS.map((part) => `${part}, slope`)],
-      [`after a full collection: ${LIVE_PARTS.join('; ')}`, LIVE_PARTS.map((part) => `${part}, median`)],
-      ['the slopes of these', LIVE_PARTS.map((part) => `${part}, slope`)],
+      [`the slopes of its parts: ${MEMORY_PARTS.join('; ')}`, MEMORY_PARTS.map((part) => `${part}, slope`)],
+      [`the slopes of ${LIVE_PARTS.join('; ')}`, LIVE_PARTS.map((part) => `${part}, slope`)],
       ['disk: at the end; slope; bytes written', ['disk at the end', 'disk, slope', 'written']],
       ['requests answered: puts; reads; pins', ['answered, * puts *', 'answered, * reads', 'answered, * pins *']],
     ],
+    method:
+      'Three nodes run for an hour under ten times the normal load. Figures are those of the worst node in the second half. Slopes are for an hour of normal load, so they understate what grows with time alone. Private memory is `RssAnon`, and live memory remains after a full collection.',
+    remarks: NONE,
   },
   upkeep: {
     rows: [
       ['an idle light node: CPU time; traffic', ['CPU of an idle light node', 'traffic of an idle light node']],
       ['the same in low power', ['CPU in low power', 'traffic in low power']],
     ],
+    method: 'Traffic is the TCP payload exchanged with three full nodes.',
+    remarks: NONE,
   },
   update: {
     rows: [['update three nodes; longest pause in writes', ['updating three nodes', 'longest pause in writes*']]],
+    method: 'A client writes through each node during `kairos update apply`.',
+    remarks: NONE,
   },
   devices: {
     rows: [['size of the Windows installer', ['the Windows installer*']]],
-    method: 'This is the file that `npm run build:windows` makes. It holds Node and Kairos, compressed with zlib.',
+    method: 'The installer includes Node.',
     remarks: NONE,
   },
   cell: {
@@ -101,7 +111,9 @@ export const SECTIONS: Record<string, Section> = {
       ['write with 64 clients', `cell, ${MANY}`, 'etcd over HTTP', `etcd, ${MANY}`],
       ['write with 64 clients', `cell, ${MANY}`, 'etcd over gRPC', `etcd over gRPC, ${MANY}`],
     ],
-    method: 'Three nodes commit values of 256 bytes.',
+    method:
+      'Three nodes commit values of 256 bytes to 100 000 scattered keys. The rates are medians of rounds in turn, after a warm-up.',
+    remarks: PEER,
   },
   quiet: {
     rows: [
@@ -113,14 +125,17 @@ export const SECTIONS: Record<string, Section> = {
       ],
     ],
     method:
-      'Both have their default settings and one key, and run at the same time in separate network namespaces. Packets count with their IP and TCP headers.',
+      'Both have their default settings. The counts of some minutes include IP and TCP headers, and are scaled to a day.',
+    remarks: PEER,
   },
   kv: {
     rows: [
       beside('read keys linearizably with 64 clients', 'etcd', 'linearizable reads, 64 clients'),
       beside('deliver a watch event', 'etcd', 'delay of a watch event'),
     ],
-    method: 'The rate of writes is in [cell](#cell).',
+    method:
+      'One gRPC client calls the leader of three members, with values of 256 bytes. The figures are medians of rounds in turn.',
+    remarks: PEER,
   },
   disk: {
     rows: [
@@ -131,6 +146,8 @@ export const SECTIONS: Record<string, Section> = {
         ),
       ],
     ],
+    method: 'Four clients overwrite random keys meanwhile. Memory is the peak of `RssAnon`.',
+    remarks: NONE,
   },
   room: {
     rows: [
@@ -139,6 +156,9 @@ export const SECTIONS: Record<string, Section> = {
         ['disk with 129 MiB of keys', 'disk after deleting*', 'written for a put of 1 kB'],
       ],
     ],
+    method:
+      'The sizes are those of one node’s directory, before and after `DeleteRange`, `Compact` and `Defragment`. A put counts without later compactions.',
+    remarks: NONE,
   },
   content: {
     rows: Object.entries({
@@ -156,22 +176,22 @@ export const SECTIONS: Record<string, Section> = {
       ]),
     ),
     method:
-      'One node adds the file, and a second on loopback pins and reads it. Each step is a command from its start, and `cat` writes into a pipe. The nodes rest while the peers take their turns, so each round starts cold. For three copies, Kubo adds and two others pin at once. Kairos has synced its blocks when they are counted, and so has the syncing Kubo.',
+      'One node adds the file, and a second pins and reads it. Each step is a whole command, and each round starts cold. Kairos syncs every block, and so does the syncing Kubo.',
     remarks: /^(Kubo|iroh|The figures)/,
   },
   tree: {
     rows: listTreeRows(5000),
     method:
-      'The files come from `node_modules`, have at most 4 MiB, and get a new last line in each round. One node adds them, and a second pins and gets them. Adding and getting include the start of the command. All CIDs and files are compared. Kairos syncs every block, and so does the syncing Kubo; by default Kubo syncs none.',
+      'The method is that of `content`, with files of at most 4 MiB from `node_modules`. All CIDs and files are compared.',
   },
   bigtree: {
-    rows: listTreeRows(50_000),
-    method: 'The method is that of `tree`. Some files are used again, with another last line.',
+    rows: listTreeRows(50_000).filter((row) => row[2] === 'Kubo'),
+    method: 'The method is that of `tree`.',
   },
   versions: {
     rows: listVersionRows(20_000),
     method:
-      'The files are those of `tree`, with 1 GiB of random data in four more. Each round appends to one file, and runs the commands of both programs in turn, with a warm cache. restic runs `backup`, `diff`, `restore --overwrite if-changed --delete` and `ls -l`, and derives its key at each start. The memory of the node is not counted. The last CID and copy are compared with the tree.',
+      'The tree is that of `tree` with 1 GiB more, in a warm cache. restic runs `backup`, `diff`, `restore --overwrite if-changed --delete` and `ls -l`, and derives its key at each start.',
   },
   publishing: {
     rows: [
@@ -184,8 +204,8 @@ export const SECTIONS: Record<string, Section> = {
         ['name', 'key'].map((what) => `reading an unchanged ${what} of another owner`),
       ],
     ],
-    method:
-      'Two owners have one node each, on loopback. A change is made over HTTP while the chain rests, and the other owner asks every 5 ms until it gets the new version, which for a name includes its content. It then reads 50 times in a row.',
+    method: 'Two owners have one node each, and the reader asks every 5 ms. The times are medians.',
+    remarks: NONE,
   },
   bigversions: {
     rows: listVersionRows(200_000),
@@ -197,7 +217,8 @@ export const SECTIONS: Record<string, Section> = {
       beside('hold three copies of 100 pins', 'IPFS Cluster', `${PINS}, three copies seen pinned`, 'pins: '),
       ['restart with a million pins', ['a million pins: restart after a clean stop*']],
     ],
-    method: 'Sixteen clients add the 100 pins, which have 1 KiB each.',
+    method: 'Sixteen clients add pins of 1 KiB. A copy of Kairos counts when it is on the disk.',
+    remarks: PEER,
   },
   folders: {
     rows: [
@@ -209,6 +230,8 @@ export const SECTIONS: Record<string, Section> = {
         ['traffic of a rename of 200 MiB', 'traffic of a byte inserted in 200 MiB'],
       ],
     ],
+    method: 'Two full nodes of one cell sync until the second has every file. Small files lie seven levels down.',
+    remarks: PEER,
   },
   bigfolder: {
     rows: [
@@ -217,8 +240,8 @@ export const SECTIONS: Record<string, Section> = {
         ['a small edit among 100000 files arrives', 'idle with 100000 files: more memory'],
       ],
     ],
-    method:
-      'The nodes and small files are those of `folders`. The time is the median of five edits. Memory is the growth of the receiver’s `RssAnon`.',
+    method: 'The time is the median of five edits, and memory is the growth of the receiver’s `RssAnon`.',
+    remarks: NONE,
   },
   laptops: {
     rows: [
@@ -233,7 +256,8 @@ export const SECTIONS: Record<string, Section> = {
       ],
     ],
     method:
-      'A full node that sleeps and a limited light node sync on loopback after the only voter has stopped. A later edit is the median of seven. Memory is the peak of `RssAnon` on either laptop.',
+      'A sleeping member and a light node sync after the only voter has stopped. Memory is the peak of `RssAnon`.',
+    remarks: NONE,
   },
   gateway: {
     rows: [
@@ -245,14 +269,16 @@ export const SECTIONS: Record<string, Section> = {
         '64 MiB pinned from a gateway, Kubo',
       ],
     ],
-    method:
-      'The gateways run on loopback. Both pin over HTTP from the same gateway of Kairos, by a command, and sync their blocks.',
+    method: 'Both programs pin from the same gateway of Kairos, and sync their blocks.',
+    remarks: PEER,
   },
   wear: {
     rows: [
       ['bytes written ÷ bytes added, for 300 MB and 3 GB of small files', ['wear: first tree', 'wear: all trees']],
       ['space that `repo gc` gives back', ['wear: given back']],
     ],
+    method: 'One node adds ten trees of random files of 1 to 64 KiB, and then drops the first.',
+    remarks: NONE,
   },
   scrub: {
     rows: [
@@ -260,6 +286,8 @@ export const SECTIONS: Record<string, Section> = {
       ['memory with four times the store', ['scrub: memory *']],
       ['p99 of writes, against no scrub', ['scrub: p99 of writes, *']],
     ],
+    method: 'One node scrubs 512 MiB in the page cache, so a disk’s seeks are not measured.',
+    remarks: NONE,
   },
   backup: {
     rows: [['back up 512 MB of content; restore it', ['backup of 512 MB *: time', 'restore of 512 MB *: time']]],
@@ -278,7 +306,9 @@ export const SECTIONS: Record<string, Section> = {
         ['two hidden voters directly*', 'working again after a new address*', 'the hidden voters working*'],
       ],
     ],
-    remarks: /^(?!The slow peers)/,
+    method:
+      'A fetch is the faster of two, on a link with only a delay. Bare TCP is one HTTP download. A cell works when each voter answers a linearizable read.',
+    remarks: PEER,
   },
   mesh: {
     rows: [
@@ -289,10 +319,14 @@ export const SECTIONS: Record<string, Section> = {
       ['start a new local mesh of nine nodes', ['local mesh of nine, from nothing: ready']],
     ],
     method:
-      "Each side has four validators, and makes no pause between blocks. CometBFT's gossip sleeps for 5 ms. CometBFT keeps its default delay of 10 ms before it flushes a connection.",
+      'Each side has four validators that make no pause between blocks, in three fresh meshes. CometBFT’s gossip sleeps for 5 ms. The p99 of commands is the slowest of 48.',
+    remarks: NONE,
   },
   catchup: {
     rows: [['join a mesh at epoch 1 000 000: light site; full node', ['a new light site*', 'a new full site*']]],
+    method:
+      'The time runs from `kairos invite` to the first epoch that counts the site. The founder has signed that height as if it had pruned the earlier epochs.',
+    remarks: NONE,
   },
   scale: {
     rows: [
@@ -302,7 +336,7 @@ export const SECTIONS: Record<string, Section> = {
       ['a query with a condition that 5 of 100 whole nodes meet', ['whole nodes: a condition that 5 of 100 meet*']],
     ],
     method:
-      'The validator and the site are whole nodes, which a simulated crowd feeds over loopback with real signatures. The crowd sends no attestations and no named signals. CPU time and traffic are those of one epoch, and are too high if it takes over a second. Traffic is the TCP payload in both directions. [Scale](../../docs/operate/scale.md) has the details.',
+      'A simulated crowd feeds two whole nodes with real signatures, but without attestations or named signals. CPU time and traffic are those of one epoch. [Scale](../../docs/operate/scale.md) has the details.',
     remarks: NONE,
   },
   clock: {
@@ -312,6 +346,8 @@ export const SECTIONS: Record<string, Section> = {
         ['spread * with UDP, *', 'stated bound with UDP, median'],
       ],
     ],
+    method: 'All processes read one clock, so their true errors are known and nothing drifts.',
+    remarks: NONE,
   },
   coherence: {
     rows: [
@@ -322,7 +358,7 @@ export const SECTIONS: Record<string, Section> = {
       ],
     ],
     method:
-      'The kernels run in WebAssembly on large f32 inputs. In f64 and on small inputs they gain less, and can be slower than TypeScript.',
+      'The kernels run in WebAssembly on large f32 inputs. In f64 and on small inputs they can be slower than TypeScript.',
     remarks: /^NumPy/,
   },
   signals: {
@@ -332,22 +368,15 @@ export const SECTIONS: Record<string, Section> = {
       beside('store a reading of hourly weather', 'InfluxDB', 'stored bytes for a reading'),
       beside('store a reading of 300 series, once a minute', 'InfluxDB', 'stored bytes for a reading of 300 series'),
       ['pins after a simulated year of those', ['pins after a year of those']],
-      ['export one of those series, divided by the time for all', ['export of one series*']],
       [
         'ingest 3000 series: CPU time divided by that for 300; peak memory',
         ['CPU time of ingest: 3000 series*', 'peak memory with 3000 series'],
       ],
-      ['eight panels with one silent site, divided by the time with none', ['eight panels with one silent site*']],
       ['chart a year at one reading a second', ['a chart of * at one reading a second']],
-      [
-        'export ten times the span: time; memory',
-        ['export of ten times the span: time', 'export of ten times the span: memory'],
-      ],
       ['written in a day by a light site that keeps one MQTT reading a second', ['written in a day by a light site*']],
     ],
-    method:
-      'The 3000 series have eight hours of one reading a minute. The time of the panels is the median of nine refreshes.',
-    remarks: /InfluxDB|300 series/,
+    method: 'The figures of 300 series come from 31 days under a virtual clock.',
+    remarks: PEER,
   },
   sync: {
     rows: [
@@ -379,11 +408,14 @@ export const SECTIONS: Record<string, Section> = {
         ['from the sample that ends*', 'from the slot that ends*'],
       ],
     ],
+    method:
+      'Four sites of two operators hear one recording of mains, whose time is stretched for events. The outage, the pulse, the false islands and the vector errors run in virtual time. The large mesh is four nodes under its rules. The [README](README.md) credits the recordings.',
+    remarks: /synthes|model/,
   },
   watch: {
     rows: [['anomalies: NAB score; forecasts: MASE on M4', ['NAB, standard profile', 'M4 hourly, MASE']]],
     method:
-      'The data are series of the Numenta Anomaly Benchmark, scored with its standard profile, and the hourly series of the M4 competition. A higher score and a lower MASE are better.',
+      'The data are the Numenta Anomaly Benchmark, with its standard profile, and the hourly series of the M4 competition. A higher score and a lower MASE are better.',
     remarks: NONE,
   },
   query: {
@@ -397,7 +429,8 @@ export const SECTIONS: Record<string, Section> = {
       ],
     ],
     method:
-      'The command is `query status --all`, and the times are medians. Nine whole nodes form three cells. The other 91 share one process, and answer with the status of a light node. Serf spreads its question by gossip, and each agent answers with one word from a shell. Its time ends with the last answer, or after 5 s.',
+      'The times are medians of `query status --all`. Nine nodes are whole, and the other 91 share one process. Serf’s agents answer one word from a shell.',
+    remarks: NONE,
   },
   jobs: {
     rows: [
@@ -406,8 +439,7 @@ export const SECTIONS: Record<string, Section> = {
         ['a small job from submission*', 'durable steps, 64 agents*'],
       ],
     ],
-    method:
-      'The cell has three nodes. A job is timed from its submission to its result, and each agent has two HTTP clients.',
+    method: 'The cell has three nodes, and a job is timed from its submission to its result.',
     remarks: NONE,
   },
   functions: {
@@ -415,6 +447,8 @@ export const SECTIONS: Record<string, Section> = {
       ['answer requests to a small Hono route', 'a small Hono route, requests*', 'workerd', 'the same under workerd'],
       ['p99 of writes while a function on the leader is flooded, against no flood', ['cell write p99, flooded*']],
     ],
+    method: 'The rates are those of 32 clients, and the flood comes from 200.',
+    remarks: NONE,
   },
   models: {
     rows: [
@@ -425,8 +459,8 @@ export const SECTIONS: Record<string, Section> = {
         'models: Smol* directly',
       ],
     ],
-    method:
-      'Kairos is asked through another node, and llama-server is asked directly. Both use the same engine, so a small lead of either is noise.',
+    method: 'Both use the same engine, and Kairos is asked through another node.',
+    remarks: NONE,
   },
   search: {
     rows: [
@@ -435,6 +469,8 @@ export const SECTIONS: Record<string, Section> = {
         ['search: p95 of a query * in 100* passages', 'search: more memory*'],
       ],
     ],
+    method: 'A stand-in makes the vectors of 384 dimensions, and its time is included.',
+    remarks: NONE,
   },
   page: {
     rows: [
@@ -444,7 +480,7 @@ export const SECTIONS: Record<string, Section> = {
         ['the viewer of a link, compressed', 'more memory in the browser for a link*'],
       ],
     ],
-    method: 'The sizes are those after gzip, with all rooms.',
+    method: 'The sizes are those after gzip.',
     remarks: NONE,
   },
   phone: {
@@ -453,5 +489,8 @@ export const SECTIONS: Record<string, Section> = {
       ['a large file: more memory while it goes up; down', ['upload: more memory', 'download: more memory']],
       ['the same file: time up; down', ['upload: time', 'download: time']],
     ],
+    method:
+      'Chromium gets a quarter of the CPU time and 10 Mbit/s, and joins a folder of 100 files through two routers. The file of 500 MB moves without these limits.',
+    remarks: NONE,
   },
 }

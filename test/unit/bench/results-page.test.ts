@@ -9,7 +9,7 @@ const [MONDAY, TUESDAY] = ['Monday, 2 cores', 'Tuesday, 2 cores']
 describe('the page of results', () => {
   const reportOf = (unit: string, values: Record<string, number>): Report => ({
     figures: Object.entries(values).map(([name, value]) => ({ name, value, unit, target: '≤ 777' })),
-    remarks: ['It ran for 9 s.'],
+    remarks: ['etcd ran for 9 s.'],
   })
   const kv = (value: number, name = 'linearizable reads, 64 clients', unit = '/s') =>
     reportOf(unit, { [`etcd: ${name}`]: 100, [name]: value })
@@ -17,7 +17,7 @@ describe('the page of results', () => {
   const old = updatedPage('', { node, kv: kv(50) }, MONDAY)
 
   it('shows the chosen figures and their method, without targets', () => {
-    expect(old).to.include('| start a node | 800 ms |').and.include('It ran for 9 s.')
+    expect(old).to.include('| start a node | 800 ms |').and.include('etcd ran for 9 s.')
     expect(old).not.to.match(/777|999/)
   })
 
@@ -106,6 +106,10 @@ describe('the page of results', () => {
       ).to.include.members(tasks)
       if (method !== undefined) expect(lines, name).to.include(method)
     }
+  })
+
+  it('stays short', () => {
+    expect(committed.split(/\s+/).length).to.be.below(4500)
   })
 
   it('compares with no release of Kairos', () => {
