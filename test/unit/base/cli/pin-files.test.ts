@@ -53,15 +53,32 @@ describe('verbs of the pinset as a file, and of adding', () => {
       const { run, calls } = await start()
       const { stdout } = await run(add('--pin', '--rmin', '1', '--rmax', '2', '--name', 'n'))
       expect(stdout).to.equal(`added ${FAKE_CID} n\npinned ${FAKE_CID} photos\n`)
-      expect(calls.at(-1)).to.equal('pin {"name":"n","replicationMin":1,"replicationMax":2}')
+      expect(calls).to.include('pin {"name":"n","replicationMin":1,"replicationMax":2}')
     })
 
     it('tells how the copies come while it waits', async () => {
       const { run, calls } = await start()
       expect((await run(add('--pin', '--wait-timeout', '1s'))).stdout).to.contain('1 pinned, wanted 2 to 3')
-      expect(calls.at(-1)).to.equal('pin {} {"timeoutMs":1000}')
+      expect(calls).to.include('pin {} {"timeoutMs":1000}')
       const rows = documents((await run(add('--pin', '--wait'), json)).stdout)
       expect(rows.map((row) => Object.keys(row)[0])).to.deep.equal(['path', 'status'])
+    })
+
+    it('sums up the wait for several pins, and shows only those that lack copies', async () => {
+      const held = (cid: string) => statusDocument({ cid, pinned: 2, copies: [PINNED, PINNED] })
+      const waited = async (statuses: ReturnType<typeof held>[], options = {}) => {
+        const rows = async function* () {
+          for (const status of statuses) yield { status }
+        }
+        const { run } = await start({ content: { ...fakeOperations().content, add: rows } })
+        return (await run(add('--wait'), options)).stdout
+      }
+      const whole = [statusDocument({ cid: 'a' }), held('a'), held('b'), held('a')]
+      expect(await waited(whole)).to.equal('2 pins are held, with 2 copies each\n')
+      expect(await waited(whole, { flags: { quiet: true } })).to.equal('a\nb\na\n')
+      const short = await waited([...whole, ...['c', 'd', 'e', 'f'].map((cid) => statusDocument({ cid }))])
+      expect(short.match(/^\w(?= photos:)/gm)).to.deep.equal(['d', 'e', 'f'])
+      expect(short).to.include('copies are missing for 4 of 6 pins; ')
     })
 
     it('prints the last CID alone with -Q, also when waiting took too long', async () => {
