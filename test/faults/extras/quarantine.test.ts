@@ -39,6 +39,11 @@ describe('a member that keeps losing contact', function () {
     expect(await row()).to.include({ counts: 'voter' })
     expect(await added('before')).to.include(cell.peerId('c'))
     expect(await added('during')).to.have.members([cell.peerId('a'), cell.peerId('b')])
+    const add = async (input: string, ...flags: string[]) =>
+      (await cell.stage.kairos('a', ['add', '-', ...flags], { input })).stderr
+    for (const flags of [[], ['--wait']])
+      expect(await add('during', ...flags)).to.match(/^c gets no new copies, .* quarantine/)
+    expect(await add('only two', '--rmax', '2')).to.equal('')
     expect(await added('needs three', '--rmin', '3')).to.have.length(3)
     const transfer = await cell.stage.kairos(await cell.leader(), ['cell', 'transfer', 'c'])
     expect(transfer.stderr).to.include('is in quarantine')

@@ -8,9 +8,11 @@ import {
   type WaitFlags,
   showWaiting,
 } from '../../pins/index.ts'
-import { elsewhere, formatCommand, kairos, suggest } from '../../../../protocols/shared/advice.ts'
+import { command as commandOf, elsewhere, formatCommand, kairos, suggest } from '../../../../protocols/shared/advice.ts'
 import { CodedError } from '../../../../protocols/shared/errors.ts'
 import type { AddRow } from '../../content/index.ts'
+import type { listMembers } from '../../../mesh/cell/index.ts'
+import { createClient } from '../../../base/cli/client.ts'
 import { advise, type Io } from '../../../base/cli/io.ts'
 import { examples, type Register, listArgument } from '../../../base/cli/program.ts'
 import type { Progress } from '../../../base/cli/progress.ts'
@@ -39,6 +41,8 @@ type Job = Flags & {
   shared?: Extract<AddPinRow, { pin: unknown }>['shared']
   hosts?: PinStatusDocument['hosts']
   versions: [cid: string, outcome: VersionOutcome][]
+  /** The holders of a pin that has fewer of them than it may have. */
+  fewHolders?: string[]
 }
 
 export const register: Register = (program, io) => {
@@ -90,7 +94,30 @@ async function add(io: Io, paths: string[], flags: Flags): Promise<void> {
   progress.clear()
   await summarize()
   tellOfVersions(io, job.versions, flags.quieter !== undefined)
-  if (flags.quieter === undefined) tellOfSharing(io, job)
+  if (flags.quieter !== undefined) return
+  if (job.fewHolders && !io.flags.json && !io.flags.quiet) await tellOfQuarantine(io, job.fewHolders)
+  tellOfSharing(io, job)
+}
+
+async function tellOfQuarantine(io: Io, holders: string[]): Promise<void> {
+  // The content is pinned, so the command succeeds even if its token may not list the members.
+  const listed = await createClient(io)
+    .ask<typeof listMembers>({ method: 'GET', path: '/api/v1/members', accepts: [] }, { stale: true })
+    .catch(() => undefined)
+  for (const { peerId, name, quarantinedUntil } of listed?.members ?? []) {
+    if (quarantinedUntil === undefined || holders.includes(peerId)) continue
+    const shown = printable(name || peerId)
+    const release = commandOf('member release', [shown])
+    advise(
+      io,
+      suggest`${shown} gets no new copies, because it keeps losing contact and is in quarantine; ${release} ends that`,
+    )
+  }
+}
+
+function noteHolders(job: Job, { replicationMax }: { replicationMax: number }, holders: string[]): void {
+  // A negative maximum asks for a copy on every member.
+  if (holders.length > 0 && (holders.length < replicationMax || replicationMax < 0)) job.fewHolders = holders
 }
 
 function tellOfSharing(io: Io, { shared, hosts = [], pinName, ...flags }: Job): void {
@@ -137,6 +164,13 @@ async function* showRows(
     if ('pin' in row && row.pin.allocations.length === 0 && !io.flags.json)
       io.note('this node keeps the pin by itself, and its cell does not know it')
     if ('pin' in row) job.shared = row.shared
+    if ('pin' in row) noteHolders(job, row.pin, row.pin.allocations)
+    if ('status' in row)
+      noteHolders(
+        job,
+        row.status,
+        row.status.copies.map(({ peerId }) => peerId),
+      )
     if ('pin' in row && row.pin.version) job.versions.push([row.pin.cid, row.pin.version])
     if ('status' in row && row.version) job.versions.push([row.status.cid, row.version])
     if ('pending' in row)
