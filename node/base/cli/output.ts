@@ -1,8 +1,8 @@
-import { createWriteStream, mkdtempSync, rmSync } from 'node:fs'
-import { lstat, open, realpath, rm, stat } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { createWriteStream, mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { lstat, open, rm, stat } from 'node:fs/promises'
+import { dirname, join, relative, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { CodedError } from '../../../protocols/shared/errors.ts'
+import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
 import { syncDirectory } from '../storage/files.ts'
 import { isMissing } from '../storage/storage-error.ts'
 import type { Io } from './io.ts'
@@ -53,7 +53,7 @@ export async function writeOutput(
     const replaced = options.replaces === true ? await stat(target).catch(() => undefined) : undefined
     const mode = options.mode ?? (replaced === undefined ? 0o600 : replaced.mode & 0o777)
     await createWhole(target, (place) => writeNew(place, chunks, mode, options.isDurable), options)
-    if (options.isDurable === true) await syncDirectory(dirname(resolve(target)))
+    if (options.isDurable === true) await syncDirectory(dirname(target))
   }
   return true
 }
@@ -82,9 +82,9 @@ export async function createWhole(
     })
   if (target === '') throw new CodedError('E_USAGE', 'the name of the output is empty', { hint: 'name a file' })
   if (!replaces) await refuseExisting(target)
-  const final = replaces ? await realpath(target).catch(() => target) : target
-  await clearLeftovers(dirname(resolve(final)))
-  const temporary = createTemporary(dirname(resolve(final)))
+  const final = (replaces && findRealPath(target)) || target
+  await clearLeftovers(dirname(final))
+  const temporary = createTemporary(dirname(final))
   try {
     const place = join(temporary.path, 'content')
     await fill(place).catch((error: NodeJS.ErrnoException) => {
@@ -98,6 +98,12 @@ export async function createWhole(
   } finally {
     await temporary.remove()
   }
+}
+
+/** Follows links. No string names a working directory whose name is not UTF-8, so a path in one stays relative. */
+export function findRealPath(path: string): string | undefined {
+  const real = orUndefined(() => realpathSync.native(path))
+  return real?.includes('\uFFFD') ? relative('.', real) || '.' : real
 }
 
 /** Writes a file that must not exist yet. */
@@ -145,7 +151,7 @@ export function createTemporary(parent: string): { path: string; remove(): Promi
   } catch (error) {
     release()
     // The user knows the parent, and has never heard of the hidden directory.
-    throw Object.assign(error as Error, { path: parent })
+    throw Object.assign(error as Error, { path: parent === '.' ? resolve() : parent })
   }
 }
 

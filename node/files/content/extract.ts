@@ -1,9 +1,9 @@
 import { linkSync, mkdirSync, renameSync, statSync, symlinkSync, unlinkSync } from 'node:fs'
-import { readdir, realpath } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { dirname, join, resolve, sep } from 'node:path'
 import { CodedError } from '../../../protocols/shared/errors.ts'
 import { clearLeftovers, isTemporaryName } from '../../base/cli/leftovers.ts'
-import { createTemporary, createWhole, refuseExisting } from '../../base/cli/output.ts'
+import { createTemporary, createWhole, findRealPath, refuseExisting } from '../../base/cli/output.ts'
 import { decodeName, encodeName } from './file-names.ts'
 import { LocalTree, parentOf } from './local-tree.ts'
 import { restoreAttributes, type Restored } from './restore-attributes.ts'
@@ -57,7 +57,7 @@ export async function extractTar(archive: Archive, target: string, options: Extr
     }
   }
   // A read-only directory can be neither filled, moved nor cleaned up, so directories come last.
-  using tree = new LocalTree(directories.length === 0 ? target : await realpath(target))
+  using tree = new LocalTree(directories.length === 0 ? target : (findRealPath(target) ?? target))
   await restoreAttributes(tree, directories)
 }
 
@@ -90,7 +90,7 @@ async function unpack(
   const [links, others]: [Restored[], Restored[]] = [[], []]
   const into = resolve(dirname(place))
   const isOffered = typeof archive === 'function'
-  const chunks = isOffered ? archive({ into, intoId: identityOf(statSync(into, { bigint: true })) }) : archive
+  const chunks = isOffered ? archive({ into, intoId: identityOf(statSync(dirname(place), { bigint: true })) }) : archive
   let placedCount = 0
   for await (const { path, content, placedBytes, ...entry } of readTar(chunks, false, Infinity)) {
     await yieldTurn()

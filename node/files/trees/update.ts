@@ -2,10 +2,11 @@
  * Brings a directory to a version. It compares three things for each path: the version, the local file, and the record of what
  * a `get` has put there. A local file that matches neither of the others is the user's work, and stays.
  */
-import { lstatSync, mkdirSync, realpathSync } from 'node:fs'
+import { lstatSync, mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { CodedError, orUndefined } from '../../../protocols/shared/errors.ts'
+import { CodedError } from '../../../protocols/shared/errors.ts'
 import { clearLeftover, clearLeftovers, isTemporaryName } from '../../base/cli/leftovers.ts'
+import { findRealPath } from '../../base/cli/output.ts'
 import { checkSeparator, joined, LocalTree, Omissions, parentOf, scanTree, type Found } from '../content/index.ts'
 import { fetchListing, type TreeContext } from './listing.ts'
 import { LocalBytes } from './local-bytes.ts'
@@ -50,7 +51,7 @@ export async function updateTree(context: TreeContext, options: UpdateOptions): 
 /** @returns the path of the target. The user has named it, so it may be a link. */
 async function prepare(target: string, root: Known): Promise<string> {
   const isDirectory = root.type === 'directory'
-  const path = orUndefined(() => realpathSync.native(target))
+  const path = findRealPath(target)
   if (path === undefined && isDirectory) mkdirSync(target, { mode: 0o700 })
   else if (root.type === 'symlink' || (path !== undefined && lstatSync(path).isDirectory() !== isDirectory))
     throw new CodedError('E_PATH_KIND', `${target} cannot be brought to this version, which is a ${root.type}`, {

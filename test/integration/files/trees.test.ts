@@ -8,7 +8,7 @@ import { settledStamp } from '../../../node/base/storage/stamps.ts'
 import { findSources, Omissions, readSource, writeTar } from '../../../node/files/content/index.ts'
 import { Household } from '../../helpers/cell/household.ts'
 import { writeTree } from '../../helpers/content/gateway.ts'
-import { startKairos } from '../../helpers/kairos.ts'
+import { kairos, startKairos } from '../../helpers/kairos.ts'
 import { needs } from '../../helpers/systems.ts'
 import { until } from '../../helpers/until.ts'
 
@@ -146,6 +146,20 @@ describe('trees', () => {
       const skipped = await run('add', '-rQ', path, '--skip-unreadable')
       expect(skipped.stderr).to.include('left out: 2 paths that cannot be read')
       expect(await mesh.did('desk', 'ls', skipped.stdout.trim())).to.match(/^\S+ +1 B {2}good\n$/)
+    })
+
+    it('are saved and updated in a working directory whose name is not UTF-8', async () => {
+      const [first, second] = [await tree({ 'a/b': 'x' }), await tree({ 'a/b': 'y' })]
+      const [parent, cwd] = [await tree({ other: '' }), place()]
+      const latin1 = Buffer.from(`${parent}/caf\xe9`, 'latin1')
+      fs.mkdirSync(latin1)
+      fs.symlinkSync(latin1, cwd)
+      const get = (...args: string[]) =>
+        kairos(['--path', mesh.stage.path('desk'), 'get', ...args, '-o', 'copy'], { cwd })
+      expect(await get(await add(first, '--preserve-mode'))).to.include({ code: 0 })
+      assertEqual(first, join(cwd, 'copy'))
+      expect(await get(await add(second), '--update')).to.include({ code: 0 })
+      assertEqual(second, join(cwd, 'copy'))
     })
 
     it('have their links to the outside reported', async () => {
