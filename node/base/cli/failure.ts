@@ -1,5 +1,5 @@
 import type { Command, CommanderError } from 'commander'
-import { CodedError, messageOf, plainReasonOf } from '../../../protocols/shared/errors.ts'
+import { CodedError, codeOf, messageOf, plainReasonOf } from '../../../protocols/shared/errors.ts'
 import { EXIT } from '../host/error-kinds.ts'
 import { errorBody, kindOf } from '../host/errors.ts'
 import { styled, colours, forThisNode, type Io } from './io.ts'
@@ -39,7 +39,13 @@ export function report(io: Io, given: unknown): number {
   return exit
 }
 
-const STDIN_HINT = 'to read from a pipe, give /dev/stdin in place of -'
+function explainMissing(path: string): string | undefined {
+  if (path === '-') return 'to read from a pipe, give /dev/stdin in place of -'
+  // Node has replaced such bytes in arguments and in the working directory.
+  return path.includes('\uFFFD')
+    ? 'a name in this path is not valid UTF-8: rename it, or choose another path'
+    : undefined
+}
 
 const FILE_HINTS: Readonly<Record<string, string>> = {
   ENOENT: 'check the spelling of the path',
@@ -55,8 +61,9 @@ const FILE_HINTS: Readonly<Record<string, string>> = {
 function ofFile(error: unknown): unknown {
   if (!(error instanceof Error) || error instanceof CodedError) return error
   const { code = '', path } = error as NodeJS.ErrnoException
-  const hint = code === 'ENOENT' && path === '-' ? STDIN_HINT : FILE_HINTS[code]
-  if (hint === undefined || path === undefined) return error
+  if (path === undefined) return error
+  const hint = (code === 'ENOENT' && explainMissing(path)) || FILE_HINTS[code]
+  if (hint === undefined) return error
   return new CodedError('E_IO', `${path}: ${plainReasonOf(error)}`, { hint })
 }
 
@@ -74,7 +81,9 @@ function describe(io: Io, error: unknown): string {
 }
 
 function causes(cause: Error, message: string): string {
-  const text = messageOf(cause)
+  const [said, code] = [messageOf(cause), codeOf(cause)]
+  // The system's sentence would repeat a code such as ECONNREFUSED, and the address or path with it.
+  const text = message.includes(code) && said.includes(code) ? plainReasonOf(cause) : said
   return message.includes(text) || text.includes(message) || cause.name === 'CommanderError'
     ? ''
     : ` (${printable(text)})`

@@ -31,6 +31,22 @@ describe('a word that is none of those that a verb takes', () => {
   })
 })
 
+describe('an error of the system', () => {
+  const failed = (code: string, message: string, more = {}) => Object.assign(new Error(message), { code, ...more })
+
+  it('has its code told once', () => {
+    const refused = failed('ECONNREFUSED', 'connect ECONNREFUSED 127.0.0.1:1')
+    const full = failed('ENOSPC', 'ENOSPC: no space left on device, write')
+    const said = (cause: typeof full) => told(new CodedError('E_IO', `no (${cause.code})`, { cause })).stderr
+    expect(said(refused)).to.equal('error E_IO: no (ECONNREFUSED)\n')
+    expect(said(full)).to.equal('error E_IO: no (ENOSPC) (no space left on device)\n')
+  })
+
+  it('blames no spelling for a name that is not UTF-8', () => {
+    expect(told(failed('ENOENT', 'ENOENT: no such file', { path: 'caf\uFFFD/x' })).stderr).to.include('not valid UTF-8')
+  })
+})
+
 describe('advice on a node that was named by --path', () => {
   const advice = (hint: string) => told(new CodedError('E_PIN_UNKNOWN', 'no', { hint }), { path: '/my $&' }).stderr
 
