@@ -20,6 +20,8 @@ export const kv = defineFeature<KeyService>({
     watch: 'kv watch PREFIX',
     compaction: 'kv compact REVISION',
     defrag: 'kv defrag',
+    'kv put': 'kv set KEY VALUE',
+    'kv compaction': 'kv compact REVISION',
     'kv del': 'kv rm KEY',
     'kv delete': 'kv rm KEY',
   },

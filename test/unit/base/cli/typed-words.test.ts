@@ -50,6 +50,7 @@ describe('what a person typed', () => {
     expect(await hint(`status ${CID}`)).to.equal('Run `kairos pin status CID`.')
     expect(await hint('snapshot save keys.db')).to.equal('Run `kairos backup -o FILE`.')
     expect(await hint('compaction 5')).to.equal('Run `kairos kv compact REVISION`.')
+    expect(await hint('kv put a b')).to.equal('Run `kairos kv set KEY VALUE`.')
     expect(await hint('kv del a')).to.equal('Run `kairos kv rm KEY`.')
     expect(await hint('agent suspend a')).to.equal('Run `kairos agent pause NAME`.')
     expect(await hint('status --bogus')).to.equal('Run `kairos help status`.')
