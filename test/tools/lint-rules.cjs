@@ -75,4 +75,33 @@ function create(context) {
   }
 }
 
-module.exports = { meta: { name: 'kairos' }, rules: { 'no-english-match': { create } } }
+const AWAIT_PROPERTY =
+  'Write `await fc.assert(…)`, with `import * as fc`, or return it from the test. Otherwise the test passes whatever the property finds.'
+const RUNS_PROPERTY = /^(assert|check)$/
+
+function isAwaited({ parent }) {
+  if (parent.type === 'AwaitExpression') return true
+  const returning = parent.type === 'ReturnStatement' ? parent.parent.parent : parent
+  const { callee } = (returning.type.endsWith('FunctionExpression') && returning.parent) || {}
+  return (callee?.property ?? callee)?.name === 'it'
+}
+
+function requireAwaitedProperties(context) {
+  return {
+    ImportDeclaration({ source, specifiers }) {
+      if (source.value !== 'fast-check') return
+      for (const node of specifiers)
+        if (node.imported ? RUNS_PROPERTY.test(node.imported.name) : node.local.name !== 'fc')
+          context.report({ node, message: AWAIT_PROPERTY })
+    },
+    MemberExpression(node) {
+      if (node.object.name === 'fc' && RUNS_PROPERTY.test(node.property.name) && !isAwaited(node.parent))
+        context.report({ node, message: AWAIT_PROPERTY })
+    },
+  }
+}
+
+module.exports = {
+  meta: { name: 'kairos' },
+  rules: { 'no-english-match': { create }, 'await-property': { create: requireAwaitedProperties } },
+}

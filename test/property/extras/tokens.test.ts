@@ -13,7 +13,7 @@ import { rounds, SEED } from '../../helpers/seeds.ts'
 
 const EXPIRES = 2_000_000_000_000
 const ACTIONS = ['kv.read', 'kv.write']
-const check = (property, runs: number) => fc.assert(property, { seed: SEED, numRuns: rounds(runs) })
+const runs = (count: number) => ({ seed: SEED, numRuns: rounds(count) })
 const mint = (rights) => mintToken({ id: '0123456789abcdef', subject: 'shop', rights, expires: EXPIRES })
 const policyOf = (text: string) => new Policy(text, parseRules(text))
 
@@ -58,7 +58,7 @@ describe('a capability token', () => {
       }
       expect(grant.expires).to.equal(Math.min(EXPIRES, ...blocks.map(({ expires = Infinity }) => expires)))
     })
-    await check(property, 40)
+    await fc.assert(property, runs(40))
   })
 
   it('is refused, or means the same, after any change of its bytes', async () => {
@@ -72,7 +72,7 @@ describe('a capability token', () => {
         ) ?? grant,
       ).to.deep.equal(grant)
     })
-    await check(property, 200)
+    await fc.assert(property, runs(200))
   })
 
   it('gains nothing from any text in a later block', async () => {
@@ -86,7 +86,7 @@ describe('a capability token', () => {
         expect(rights.every(({ action, prefix }) => covers(issued.rights, action, prefix))).to.equal(true)
       },
     )
-    await check(property, 1000)
+    await fc.assert(property, runs(1000))
   })
 
   it('is refused with Datalog outside the grammar, or with a key that did not sign it', () => {
@@ -138,7 +138,7 @@ describe('rights', () => {
     const property = fc.property(edited('kv.read:shop/'), (given) => {
       expect(parsed('E_INVALID_INPUT', () => rightText(parseRights([given])[0])) ?? given).to.equal(given)
     })
-    await check(property, 1000)
+    await fc.assert(property, runs(1000))
   })
 
   it('can be granted only by a caller that holds them under the policy', () => {
@@ -183,7 +183,7 @@ describe('a policy', () => {
       })()
       if (error !== undefined) expect(`${error.code} ${error.message}`).to.match(/^E_POLICY_INVALID line \d+: /)
     })
-    await check(property, 150)
+    await fc.assert(property, runs(150))
   })
 
   it('applies a rule on a collective to its members, however the rule compares them', () => {
@@ -238,6 +238,6 @@ describe('a secret that is sealed for a cell', () => {
       expect(() => unsealFor(ours, `${purpose}!`, box)).to.throw()
       expect(() => unsealFor(theirs, purpose, box)).to.throw()
     })
-    await check(property, 20)
+    await fc.assert(property, runs(20))
   })
 })

@@ -1,10 +1,10 @@
 import { expect } from 'chai'
-import { assert as check, property, stringMatching, uniqueArray } from 'fast-check'
+import * as fc from 'fast-check'
 import { EMPTY, pathTo, root, set, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { entryIn } from '../../../../consensus/light/state-entry.ts'
 import { SEED } from '../../../helpers/seeds.ts'
 
-const key = stringMatching(/^[a-h]{1,4}$/)
+const key = fc.stringMatching(/^[a-h]{1,4}$/)
 
 function treeOf(keys: readonly string[]): Tree {
   return keys.reduce((tree, each) => set(tree, each, Buffer.from(`of ${each}`)), EMPTY)
@@ -22,8 +22,8 @@ function said(tree: Tree, asked: string, path: readonly Uint8Array[]): string | 
 
 describe('an entry of a state that is proved by its root', () => {
   it('is what the state has, or is proved not to be there', async () => {
-    await check(
-      property(uniqueArray(key, { minLength: 1, maxLength: 300 }), key, (keys, asked) => {
+    await fc.assert(
+      fc.property(fc.uniqueArray(key, { minLength: 1, maxLength: 300 }), key, (keys, asked) => {
         const tree = treeOf(keys)
         expect(said(tree, asked, pathTo(tree, asked))).to.equal(keys.includes(asked) ? `of ${asked}` : undefined)
       }),
