@@ -1,6 +1,6 @@
 import { Option, type Command } from 'commander'
-import { hintOf, kairos } from '../../../../protocols/shared/advice.ts'
-import { CodedError, codeOf, messageOf } from '../../../../protocols/shared/errors.ts'
+import { kairos } from '../../../../protocols/shared/advice.ts'
+import { CodedError } from '../../../../protocols/shared/errors.ts'
 import {
   examples,
   listArgument,
@@ -12,7 +12,6 @@ import {
 import { timeArgument } from '../../../base/cli/time-argument.ts'
 import {
   addPin,
-  removePin,
   updatePin,
   getPin,
   listPins,
@@ -38,12 +37,13 @@ import { pinText, pinsText, remainingText, statusText, planText } from '../text.
 import { optionsOf, pinFlags, waitFlags, waitOf, metadataOption, type PinFlags, type WaitFlags } from './cli-flags.ts'
 import { showWaiting } from './cli-waiting.ts'
 import { contentPath, isNamed } from '../../../../protocols/shared/content-path.ts'
-import { followName, unfollowName } from '../follow-routes.ts'
+import { followName } from '../follow-routes.ts'
 import { atFlag, contentMeant, nameForAt } from '../meant.ts'
 import { narrowTable } from '../../../base/cli/narrow.ts'
 import { resolveName, showNameHistory } from '../name-routes.ts'
 import { type Resolved } from '../name-schemas.ts'
-import { droppedText } from './cli-versions.ts'
+import { each, type Show } from './cli-each.ts'
+import { registerRm } from './cli-rm.ts'
 import type { GivenParams } from '../../../base/http/route.ts'
 import { askRole, noteOwnView, type OwnView } from '../../../base/cli/own-view.ts'
 import { staleFlag } from '../../../base/cli/stale.ts'
@@ -193,59 +193,6 @@ async function followed(client: Client, path: string, pin: PinOptions, marks: Ma
   return client.ask(followName, { name: path, pin, ...marks })
 }
 
-function registerRm(pin: Command, io: Io): void {
-  const command = pin
-    .command('rm <cid...>')
-    .description(
-      'remove your claim on a pin (CID or name), and the versions of added names that have it; the next `repo gc` deletes content that has no other claim',
-    )
-    .option(
-      '--all-claims',
-      'also remove the claims of features and the earlier versions of set names, which needs their rights',
-    )
-    .action((texts: string[], { allClaims }: { allClaims?: true }) =>
-      each(io, texts, (text, show) => remove(io, text, allClaims, show)),
-    )
-  examples(command, `kairos pin rm ${CID}`, 'kairos pin rm photos')
-}
-
-async function remove(io: Io, text: string, allClaims: true | undefined, show: Show): Promise<void> {
-  const client = createClient(io)
-  // The node must see an added name, because the other names of the same content stay.
-  const found =
-    contentPath(text) === undefined && !isNamed(text)
-      ? await client.ask(resolveName, { path: text || ' ', mayBeOld: true })
-      : undefined
-  const path = found?.kind === 'set' ? `@${text}` : (contentPath(text) ?? text)
-  const follow = isNamed(path) ? await unfollowed(client, path) : undefined
-  const isDone = follow !== undefined && !(follow.isPinned && allClaims)
-  const document = isDone ? follow : await client.ask(removePin, { path: follow?.held ?? path, allClaims })
-  const cid = 'cid' in document ? document.cid : document.held
-  const stays = 'isPinned' in document && document.isPinned
-  const said = isDone && stays ? `${follow.name} is followed no more; ` : ''
-  const [{ remaining = [] }, versions] = [document, ('versions' in document && document.versions) || []]
-  const added = Object.keys(('added' in document && document.added) || {})
-  const others = added.filter((name) => !versions.some((dropped) => dropped.name === name))
-  await show(document, () => {
-    if (io.flags.quiet !== undefined) return cid
-    const outcome =
-      stays || remaining.length > 0 ? `${said}${remainingText(cid, remaining, others)}` : `unpinned ${cid}`
-    return [outcome, ...droppedText(versions)].join('\n')
-  })
-  if (remaining.some(({ kind }) => kind !== 'owner' && kind !== 'name') && io.flags.json === undefined)
-    advise(io, `${kairos(`pin rm ${cid} --all-claims`)} ends these claims, too`)
-}
-
-/** @returns undefined where no pin follows the name: then the content that it stands for is meant */
-async function unfollowed(client: Client, name: string) {
-  try {
-    return await client.ask(unfollowName, { name })
-  } catch (error) {
-    if (/^E_(NAME_NOT_FOLLOWED|NOT_IN_ROLE)$/.test(codeOf(error))) return undefined
-    throw error
-  }
-}
-
 function registerUpdate(pin: Command, io: Io): void {
   const command = pin
     .command('update <from> <to>')
@@ -261,28 +208,6 @@ function registerUpdate(pin: Command, io: Io): void {
       if (left?.claims !== undefined && left.cid !== pin.cid) io.note(remainingText(left.cid, left.claims))
     })
   examples(command, `kairos pin update ${CID} ${OTHER}`, `kairos pin update ${CID} ${OTHER} --keep`)
-}
-
-/** Prints a single result as a document, and one of several results as a row. */
-type Show = Io['document']
-
-/** Continues after a failure, and names the pin that failed. */
-async function each(io: Io, texts: string[], act: (text: string, show: Show) => Promise<void>): Promise<void> {
-  if (texts.length === 1) return act(texts[0]!, io.document)
-  const failed: unknown[] = []
-  for (const text of texts) {
-    try {
-      await act(text, io.row)
-    } catch (error) {
-      if (io.signal.aborted || codeOf(error) === 'E_PARAMETER') throw error
-      failed.push(error)
-      if (!io.flags.json) io.stderr.write(`${printable(`${text}: ${messageOf(error)}`)}\n`)
-    }
-  }
-  if (failed.length === 0) return
-  const [first] = failed
-  const message = `${failed.length} of ${texts.length} failed, the others are done; the first: ${messageOf(first)}`
-  throw new CodedError(codeOf(first), message, { hint: first instanceof CodedError ? hintOf(first) : undefined })
 }
 
 async function told(io: Io, pin: PinDocument, show: Show): Promise<void> {
