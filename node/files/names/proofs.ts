@@ -99,8 +99,12 @@ export class NameProofs {
     return chain.state.operators.map(({ cell }) => cell).filter((cell) => cell !== membership.self.cell)
   }
 
-  /** @returns undefined where the cell shows this node no such name @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN */
-  async find(cell: string, name: string, { signal, stale }: Asker): Promise<Values | undefined> {
+  /**
+   * @param keptAt - the time of the version that this cell keeps. A proof of an earlier one is not the last known version.
+   * @returns undefined where the cell shows this node no such name
+   * @throws {CodedError} E_CELL_UNKNOWN, E_NAME_UNPROVEN
+   */
+  async find(cell: string, name: string, { signal, stale }: Asker, keptAt = 0): Promise<Values | undefined> {
     const [key, current, floor] = [`${cell}/${name}`, !stale, this.#reader.known(cell)]
     this.#requireRole('names')
     const recent = (version: CellVersion | undefined): Proved | undefined => {
@@ -132,7 +136,7 @@ export class NameProofs {
       return found.versions
     } catch (error) {
       const known = current ? undefined : this.#proved.get(key)
-      if (known === undefined) throw error
+      if (known === undefined || (known.versions?.[0][2] ?? Infinity) < keptAt) throw error
       return known.versions
     }
   }
@@ -247,8 +251,9 @@ export function refuseUnknown(cell: string, name: string): never {
 }
 
 function unproven(cell: string, why: string, what = 'names'): CodedError {
+  const stale = what === 'names' ? ', and `cat`, `get`, `ls` and `diff` read the last known version with --stale' : ''
   return new CodedError('E_NAME_UNPROVEN', `no node can currently prove the ${what} of ${cell}: ${why}`, {
-    hint: `try again in a moment; ${kairos('peers')} tells whether a node of ${cell} is connected${what === 'names' ? ', and --stale accepts the last known version' : ''}`,
+    hint: `try again in a moment; ${kairos('peers')} tells whether a node of ${cell} is connected${stale}`,
   })
 }
 

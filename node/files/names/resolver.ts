@@ -134,10 +134,10 @@ export class Resolver {
     if (cell === this.#cell) return this.finder.find({ ...question, text: `@${[second, ...below].join('/')}` })
     const { name, back } = withoutStep(second)
     demandToRead(caller, 'foreign', `${cell}/${name}`)
+    const choice = back > 0 || at !== undefined ? { limit: 1, back, at } : undefined
+    const kept = question.stale && !choice ? await this.#lastKept(`${cell}/${name}`, question) : undefined
     try {
-      const choice = back > 0 || at !== undefined ? { back, at } : undefined
-      const [{ cid, number }] = (await this.#ofOtherCell(cell, name, choice && { limit: 1, ...choice }, question))
-        .versions as [HistoryPage['versions'][0]]
+      const { cid, number } = (await this.#ofOtherCell(cell, name, choice, question, kept?.at)).versions[0]!
       return {
         path: [cid, ...below].join('/'),
         kind: 'foreign',
@@ -145,12 +145,10 @@ export class Resolver {
         ...(number !== undefined && { number }),
       }
     } catch (error) {
-      if (back > 0 || at !== undefined) throw error
-      const isLastKnown = question.stale && codeOf(error) === 'E_NAME_UNPROVEN'
-      const kept = isLastKnown
-        ? await this.#lastKept(text, question)
-        : await labelled(text.trim(), this.#node.operations.pins, question).catch(() => undefined)
-      return kept ?? (await this.#lastOfLeft(question)) ?? Promise.reject(error as Error)
+      if (choice) throw error
+      if (kept && codeOf(error) === 'E_NAME_UNPROVEN') return { path: [kept.cid, ...below].join('/'), kind: 'foreign' }
+      const pinned = await labelled(text.trim(), this.#node.operations.pins, question).catch(() => undefined)
+      return pinned ?? (await this.#lastOfLeft(question)) ?? Promise.reject(error as Error)
     }
   }
 
@@ -251,8 +249,14 @@ export class Resolver {
    *
    * @param paging - undefined asks only for the newest
    */
-  async #ofOtherCell(cell: string, name: string, paging: Paging | undefined, asker: Asker): Promise<HistoryPage> {
-    const values = (await this.#proofs.find(cell, name, asker)) ?? refuseUnknown(cell, name)
+  async #ofOtherCell(
+    cell: string,
+    name: string,
+    paging: Paging | undefined,
+    asker: Asker,
+    keptAt?: number,
+  ): Promise<HistoryPage> {
+    const values = (await this.#proofs.find(cell, name, asker, keptAt)) ?? refuseUnknown(cell, name)
     const proved = historyOf(
       `${cell}/${name}`,
       'set',
@@ -279,8 +283,7 @@ export class Resolver {
     const isOutside = this.#proofs.isCell(cell) && isOutOfMesh(this.#node)
     if (!isOutside && !hasLeftMesh(this.#node, cell)) return undefined
     demandToRead(caller, 'foreign', `${cell}/${name}`)
-    const held = this.#node.cellState && follows.get(this.#node.cellState.tree, `${cell}/${name}`)?.held
-    const cid = (await this.#lastKept(`@${cell}/${name}`, question))?.path ?? held
+    const cid = (await this.#lastKept(`${cell}/${name}`, question))?.cid
     const who = isOutside ? `this cell, ${this.#cell},` : `the cell ${cell}`
     const message = `${who} has left the mesh, so ${name} gets no new versions`
     if (cid === undefined) {
@@ -295,18 +298,20 @@ export class Resolver {
     })
   }
 
-  /** A cell that keeps the copies of `@CELL/NAME` can read the last one while that cell is away. */
-  async #lastKept(path: string, asker: Asker): Promise<Resolved | undefined> {
-    const segments = path.trim().split('/')
-    const name = segments.splice(0, 2).join('/')
+  /**
+   * A cell that keeps the copies of `CELL/NAME` can read the last one while that cell is away. A host is told the time of
+   * each version. Any other pin of the name was its newest version when it was made.
+   */
+  async #lastKept(called: string, asker: Asker): Promise<{ cid: string; at: number } | undefined> {
+    const name = `@${called}`
+    const follow = this.#node.cellState && follows.get(this.#node.cellState.tree, called)
     const found = await this.#node.operations.pins
       .list({ name }, { limit: 1000, order: 'name' }, asker)
       .catch(() => ({ pins: [] }))
     const kept = found.pins
-      .filter((pin) => pin.name === name)
-      .map((pin) => ({ cid: pin.cid, at: new Map(notesIn(pin)).get(name) ?? 0 }))
-    const [last] = kept.sort((a, b) => b.at - a.at)
-    return last && { path: [last.cid, ...segments].join('/'), kind: 'foreign' }
+      .filter((pin) => pin.name === name && pin.cid !== follow?.next)
+      .map((pin) => ({ cid: pin.cid, at: new Map(notesIn(pin)).get(name) ?? Date.parse(pin.created) }))
+    return kept.sort((a, b) => b.at - a.at)[0] ?? (follow && { cid: follow.held, at: 0 })
   }
 }
 
