@@ -151,7 +151,12 @@ async function add(node: NodeContext, call: AddCall) {
     throw new CodedError('E_PARAMETER', 'a cell is named in both --with and --without')
   if (without.length > 0) await requireMayUnhost(node, call)
   const { wait, ...unwaited } = params
-  const pin = (await addHere(node, { caller, asker, params: unwaited })) as PinDocument
+  // Releasing a copy adds no claim, which would keep the content for good.
+  const isRelease = hosts.length === 0 && share === undefined && Object.keys(unwaited).length === 1
+  const known = isRelease ? await knownPin(node, call) : undefined
+  const pin = known
+    ? markedPin(node, known)
+    : ((await addHere(node, { caller, asker, params: unwaited })) as PinDocument)
   const gives = hosts.length > 0 || share?.some((cell) => cell !== 'none') === true
   if (gives && !confirm && !isCid(params.path))
     await (await import('./add/add-marked.ts')).requireOwnPath(node, params.path, pin.cid, asker)
@@ -168,15 +173,19 @@ async function add(node: NodeContext, call: AddCall) {
   return untilHosted(waitForMarked(node, pin.cid, wait, asker), { hosts, look }, wait, signal)
 }
 
-/** A host's copy of a feature's pin is one of that feature's copies. */
-async function requireMayUnhost(node: NodeContext, { params, caller, asker }: AddCall): Promise<void> {
-  if (caller.may === undefined) return
-  const pin = await pinsOf(node)
+function knownPin(node: NodeContext, { params, asker }: AddCall): Promise<PinDocument | undefined> {
+  return pinsOf(node)
     .get(params.path, asker)
     .catch((error: unknown) => {
       if (codeOf(error) !== 'E_PIN_UNKNOWN') throw error
+      return undefined
     })
-  if (pin) requireOwnersRights(caller, [[pin.cid, claimedPinOf(pin), undefined]])
+}
+
+/** A host's copy of a feature's pin is one of that feature's copies. */
+async function requireMayUnhost(node: NodeContext, call: AddCall): Promise<void> {
+  const pin = call.caller.may && (await knownPin(node, call))
+  if (pin) requireOwnersRights(call.caller, [[pin.cid, claimedPinOf(pin), undefined]])
 }
 
 /** The new pin gets the hosts of the old one. */
