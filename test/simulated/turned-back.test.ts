@@ -167,6 +167,7 @@ describe('a cell whose time is turned back', function () {
     expect(await fails('trial', 'restore', path('backup'))).to.include('--try')
     expect(await mesh.json('trial', 'restore', path('backup'), '--try')).to.include({ isNewMesh: true })
     expect(await readFile(path('trial', 'config.yaml'), 'utf8')).not.to.include('/p2p/')
+    expect(JSON.parse(await readFile(path('trial', 'genesis'), 'utf8'))).to.include({ name: 'trial' })
     expect(await fails('nas', 'restore', path('backup'), '--try', '--yes')).to.include('only in an empty directory')
     await mesh.run('trial')
     await mesh.succeeds('trial', 'kv', 'set', 'shared/price', '99')

@@ -80,7 +80,7 @@ export async function identityOfTrial(backup: Verified, paths: Paths): Promise<I
   const parts = [paths.key, paths.genesis, paths.config, paths.blocks, ...Object.values(placesOf(paths))]
   const taken = parts.find((path) => existsSync(path))
   if (taken !== undefined) throw foreign(`a backup is tried only in an empty directory, but ${taken} exists`)
-  return { ...(await newMesh(backup)), isTrial: true }
+  return { ...(await newMesh(backup, 'trial')), isTrial: true }
 }
 
 /**
@@ -116,11 +116,11 @@ async function givenKey({ header, files }: Verified, keyFile?: string): Promise<
   })
 }
 
-async function newMesh({ header: { name, cell }, genesis: old }: Verified): Promise<Identity> {
+async function newMesh({ header: { name, cell }, genesis: old }: Verified, meshName = old.name): Promise<Identity> {
   const key = await generateKeyPair('Ed25519')
   const peerId = key.publicKey.toString()
   const { omega, collapseThreshold, epochMs } = old
-  const settings = { name: old.name, reference: foundingReference(old), omega, collapseThreshold, epochMs }
+  const settings = { name: meshName, reference: foundingReference(old), omega, collapseThreshold, epochMs }
   const genesis = createGenesis([{ peerId, name, role: 'full', cell }], settings)
   const files = { key: formatNodeKey(key), genesis: genesisText(genesis) }
   return { kind: 'new', peerId, meshId: meshIdOf(genesis), genesis, isOwnDirectory: false, files }

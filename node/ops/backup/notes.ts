@@ -66,6 +66,8 @@ export function* notesOn(
       `The hosts and tenants stay in the old mesh. End their entries with ${kairos('pin add CID --without CELL')} and ` +
       `${kairos('host rm CELL')}.`
     )
+  else if (has(tree, 'host-copies'))
+    yield suggest`Your hosts still keep what you gave them after the backup, but your names have gone back to their earlier versions. Ask a host for the CIDs in its ${elsewhere('pin ls', [], { on: 'cells' })}, fetch them with ${kairos('get CID')}, and add them again.`
   if (has(tree, 'folders')) yield noteOnFolders(identity, header.content)
 }
 

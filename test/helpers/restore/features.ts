@@ -129,6 +129,7 @@ const FILES: Record<string, Data> = {
         await cell.did('host rm friend --now --yes')
         return
       }
+      cell.wasTold(/hosts still keep .* `kairos pin ls`/)
       for (const cid of [cell.made.hosted, cell.made.guest]) await cell.says(`pin status ${cid}`, /pinned/)
       await cell.says(`cat ${cell.made.hosted}`, /kept by a friend/)
       await cell.did(`pin add ${cell.made.cid} --with friend --wait`)
