@@ -66,10 +66,11 @@ describe('partners', function () {
     await says('beta', 'status', /^New +alpha now shares .*a folder/m)
     for (const command of ['share ls', 'name ls']) {
       const text = await did('beta', command)
-      expect(text).to.match(/^pin +notes.txt +alpha +kairos get baf/m)
-      expect(text).to.match(/^folder +photos +alpha +kairos folder join/m)
+      expect(text).to.match(/^pin +notes.txt +alpha +kairos --path \S+ get baf/m)
+      expect(text).to.match(/^folder +photos +alpha +kairos --path \S+ folder join/m)
       expect(text).to.include('alpha/survey')
     }
+    expect(await did('alpha', 'share ls')).to.match(/^name +survey +beta,gamma +kairos --path \S+ share rm name/m)
     expect((await json('gamma', 'share ls')).received.rows.map(({ name }) => name)).to.deep.equal(['survey'])
     await mesh.end('beta')
     await publish('alpha', 'later', 'later', ' --name later --share beta')
@@ -83,7 +84,7 @@ describe('partners', function () {
     await did('beta', `folder join photos ${path('beta-photos')}`)
     await mesh.end('alpha')
     const text = await did('beta', 'share ls')
-    expect(text).to.match(/^folder +\w+ +alpha +kairos folder rm/m)
+    expect(text).to.match(/^folder +\w+ +alpha +kairos --path \S+ folder rm/m)
     expect(text).to.include('What alpha may share with you is missing')
   })
 
@@ -93,6 +94,26 @@ describe('partners', function () {
     expect(await did('beta', `pin status ${cid}`)).to.include('alpha has not told its count')
     await mesh.run('alpha')
     await says('beta', `pin status ${cid}`, /3 of 3 copies/)
+  })
+
+  it('read the newest version that they keep while the owner is away, and not the one that they read last', async () => {
+    await publish('alpha', 'counts', 'read', ' --with beta --wait')
+    await says('beta', 'cat @alpha/counts/data', /^read/)
+    await publish('alpha', 'counts', 'kept', ' --with beta --wait')
+    await mesh.end('alpha')
+    await says('beta', 'cat @alpha/counts/data', /E_NAME_UNPROVEN/)
+    expect(await did('beta', 'cat @alpha/counts/data --stale')).to.equal('kept')
+    await mesh.run('alpha')
+    await says('beta', 'cat @alpha/counts/data', /^kept/)
+  })
+
+  it('release their copy without the owner keeping that version for good', async () => {
+    const cid = (await did('alpha', 'name get counts')).trim()
+    await did('alpha', `pin add ${cid} --without beta`)
+    await says('beta', `pin status ${cid}`, /released by alpha/)
+    await did('alpha', 'name rm counts --yes')
+    await saysNot('alpha', 'pin ls -q', new RegExp(cid))
+    await says('beta', 'host free alpha --yes', /^nothing/)
   })
 
   it('are taken out of an audience one by one', async () => {
@@ -125,12 +146,19 @@ describe('partners', function () {
     await says('beta', 'cat @alpha/other/data', /^other/)
   })
 
+  it('list a shared space by its name', async () => {
+    await did('alpha', 'space create ledger --share beta')
+    await says('beta', 'share ls', /^space +ledger +alpha/m)
+  })
+
   it('list the shared glyphs of each other, and not the private ones', async () => {
     await did('alpha', `glyph add ${join(ROOT, 'bootstrap/glyphs/box.md')} -q`)
     expect(await did('beta', 'share ls')).not.to.match(/^glyph /m)
     const cid = (await did('alpha', `glyph add ${join(ROOT, 'bootstrap/glyphs/box.md')} -q --share mesh`)).trim()
     expect(await did('alpha', 'share ls')).to.match(/^glyph .* mesh /m)
-    expect(await did('beta', 'share ls')).to.match(new RegExp(`^glyph .* alpha +kairos glyph show ${cid}`, 'm'))
+    expect(await did('beta', 'share ls')).to.match(
+      new RegExp(`^glyph .* alpha +kairos --path \\S+ glyph show ${cid}`, 'm'),
+    )
     await did('beta', `glyph show ${cid}`)
   })
 
@@ -174,6 +202,8 @@ describe('partners', function () {
     expect(released.first.map(({ cid }) => cid)).to.include(versions[0])
     expect((await json('alpha', 'host ls')).hosts[0].released).to.deep.equal(released)
     for (const node of ['alpha', 'beta']) expect(await did(node, 'host ls')).to.match(new RegExp(`${versions[0]} +20`))
+    expect(await did('beta', 'host ls')).to.match(/`kairos --path \S+ host free alpha`/)
+    expect(await did('alpha', 'host ls')).to.include('`kairos host free`')
   })
 
   it('free them with one command, and the newest version arrives', async () => {
@@ -253,6 +283,7 @@ describe('a partnership that ends', function () {
   it('ends the shares, the copies and the folders of an operator that is voted out', async () => {
     await did('alpha', `folder share photos ${unmet}`)
     await did('alpha', 'validator move remove-operator beta')
+    await says('beta', 'status', /your vote is awaited until [^.]+\. Run /)
     await vote('beta', /beta leaves/)
     await saysNot('alpha', 'share ls', /beta/)
     await saysNot('alpha', 'folder status photos', /beta/)

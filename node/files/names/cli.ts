@@ -208,7 +208,7 @@ function registerLs(name: Command, io: Io): void {
           })
       if (all === undefined) {
         const document = await load(after)
-        await io.document(document, (width) => listText(document, width))
+        await io.document(document, (width) => listText(io, document, width))
         if (document.next !== null && !io.flags.json)
           noteCut(io, `there are more: --after ${shellWord(document.next)}, or --all`)
         return
@@ -219,7 +219,7 @@ function registerLs(name: Command, io: Io): void {
         if (io.flags.json)
           for (const row of [...document.entries, ...(document.shared ?? []), ...(document.received?.rows ?? [])])
             await io.row(row, () => '')
-        else await io.write(listText(document, widthOf(io), isContinued))
+        else await io.write(listText(io, document, widthOf(io), isContinued))
         next = document.next
       }
     })
@@ -227,6 +227,7 @@ function registerLs(name: Command, io: Io): void {
 }
 
 function listText(
+  io: Io,
   { entries, shared = [], received, names }: NameListDocument,
   width?: number,
   isContinued = false,
@@ -247,7 +248,7 @@ function listText(
   ])
   const options = { ids: ['CID'], drop: ['IPNS', 'BY', 'KIND', 'TIME'], isContinued }
   const header = ['NAME', 'CID', 'BY', 'TIME', 'IPNS', 'COPIES', 'VERSIONS', 'SIZE', 'KIND']
-  return narrowTable(header, rows, width, options) + (received ? receivedText(received, width) : '')
+  return narrowTable(header, rows, width, options) + (received ? receivedText(io, received, width) : '')
 }
 
 /** Prints details for people, apart from the CID that scripts read. */

@@ -1,10 +1,11 @@
 import { kairos } from '../../../protocols/shared/advice.ts'
 import { createClient } from '../../base/cli/client.ts'
+import { forThisNode } from '../../base/cli/io.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { defaultVerb, examples, longFlag, type Register } from '../../base/cli/program.ts'
 import { routeVerb } from '../../base/cli/route-verb.ts'
 import { printable } from '../../base/cli/text.ts'
-import { receivedText } from './received-text.ts'
+import { commandCell, receivedText } from './received-text.ts'
 import { confirmShares, endShare, listShares, shareAll, type ShareRow } from './routes.ts'
 
 const HEADER = ['KIND', 'NAME', 'WITH', 'ENDS BY']
@@ -24,9 +25,9 @@ export const register: Register = (program, io) => {
     .action(async () => {
       const document = await createClient(io).ask(listShares, { received: true })
       await io.document(document, (width) => {
-        const rows = document.shares.map((one) => [one.kind, nameOf(one), readersOf(one), printable(one.end ?? '-')])
+        const rows = document.shares.map((one) => [one.kind, nameOf(one), readersOf(one), commandCell(io, one.ending)])
         const own = narrowTable(HEADER, rows, width, { drop: ['ENDS BY'] })
-        return own + (document.received ? receivedText(document.received, width) : '')
+        return own + (document.received ? receivedText(io, document.received, width) : '')
       })
     })
   examples(ls, 'kairos share ls --json')
@@ -58,8 +59,11 @@ export const register: Register = (program, io) => {
     flags: { share: { value: 'cells' } },
     warning: () => 'Other operators will be able to read and keep everything that this cell stores.',
     text: ({ audience }) =>
-      audience.length === 0
-        ? `The cell shares only what ${kairos('share ls')} lists.`
-        : `The cell shares all its data with ${audience.join(', ')}, until you run ${kairos('share rm all')}.`,
+      forThisNode(
+        io,
+        audience.length === 0
+          ? `The cell shares only what ${kairos('share ls')} lists.`
+          : `The cell shares all its data with ${audience.join(', ')}, until you run ${kairos('share rm all')}.`,
+      ),
   })
 }

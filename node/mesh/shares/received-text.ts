@@ -1,14 +1,20 @@
+import { quoted, type Command } from '../../../protocols/shared/advice.ts'
+import { forThisNode, type Io } from '../../base/cli/io.ts'
 import { narrowTable } from '../../base/cli/narrow.ts'
 import { printable, someOf } from '../../base/cli/text.ts'
 import type { Received } from './received.ts'
 
+export function commandCell(io: Io, command: Command | null): string {
+  return command === null ? '-' : printable(forThisNode(io, quoted(command, '')))
+}
+
 /** The part of a list that shows what other cells share with this one. It is empty if they share nothing. */
-export function receivedText({ rows, silent, partial }: Received, width?: number): string {
-  const cells = rows.map(({ kind, name, label, cell, read }) => [
+export function receivedText(io: Io, { rows, silent, partial }: Received, width?: number): string {
+  const cells = rows.map(({ kind, name, label, cell, reading }) => [
     kind,
     printable(label ?? name),
     cell,
-    printable(read ?? '-'),
+    commandCell(io, reading),
   ])
   return [
     rows.length === 0

@@ -108,7 +108,7 @@ async function follow(work: Work, { yes, dryRun }: RecoverFlags, report: Report)
       })
     // The question must not be asked without the plan, even under --quiet.
     if (io.flags.json === undefined && (yes === undefined || io.flags.quiet === undefined))
-      io.stderr.write(`${planText(plan).map(printable).join('\n')}\n`)
+      io.stderr.write(`${planText(io, plan).map(printable).join('\n')}\n`)
     if (yes === undefined) await confirmed(work, plan)
     advice.push(...(await carryOutAll(work, plan, report)))
     earlier.push(plan.steps)
@@ -186,13 +186,14 @@ function section(title: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : [title, ...lines.map((line) => `  ${line}`)]
 }
 
-function planText({ problems, steps, losses }: Plan): string[] {
+function planText(io: Io, { problems, steps, losses }: Plan): string[] {
+  const asTyped = losses.map((loss) => forThisNode(io, loss))
   const numbered = steps.map(({ text }, at) => `${at + 1}. ${text}`)
   const stops = steps.some(needsDirectory) ? ['If the node runs, the command stops it for this.'] : []
   return [
     ...section('What is wrong:', problems),
     ...section('What this command will do:', [...numbered, ...stops]),
-    ...section('What may be lost:', steps.length > 0 && losses.length === 0 ? ['Nothing.'] : losses),
+    ...section('What may be lost:', steps.length > 0 && losses.length === 0 ? ['Nothing.'] : asTyped),
   ]
 }
 
@@ -219,7 +220,7 @@ function print(
   const lines = [
     ...section('Done:', done),
     ...(problems.length === 0 && done.length === 0 && introduction === null ? [whenFine] : []),
-    ...planText({ ...report, outlook }),
+    ...planText(io, { ...report, outlook }),
     ...section('What to do next:', asTyped),
     ...section(
       `The other operators must agree. Tell them these words, which their ${kairos('status')} shows too:`,

@@ -75,6 +75,8 @@ describe('a node on drives that are mounted late', () => {
       expect((await stage.kairos('c', [...command, '--yes'])).code, command[0]).to.equal(6)
     expect(await readdir(blocks)).to.deep.equal([])
 
+    const plan = await stage.kairos('c', ['recover', '--new-store', 'blocks', '--dry-run'])
+    expect(plan.stdout).to.match(/`kairos --path \S+ restore FILE` brings back/)
     const said = await stage.did('c', ['recover', '--new-store', 'blocks', '--yes'])
     expect(said).to.match(/first run .*restore FILE.*Start this node with `kairos .*up`, or/s)
     node = await stage.run('c')

@@ -1,4 +1,4 @@
-import { advise } from '../../../base/cli/io.ts'
+import { advise, forThisNode } from '../../../base/cli/io.ts'
 import { examples, type Register } from '../../../base/cli/program.ts'
 import { routeVerb } from '../../../base/cli/route-verb.ts'
 import { allowTenant, freeReleased, removeTenant, showHosting } from './routes.ts'
@@ -25,7 +25,7 @@ export const register: Register = (program, io) => {
       'kairos host allow alpha --space 1TiB --retain 90d',
       'kairos host allow alpha --space 100GiB --share rescue',
     ],
-    text: allowedText,
+    text: (document) => forThisNode(io, allowedText(document)),
     after({ warnings = [] }, { cell, share }) {
       if (io.flags.json !== undefined || cell === EVERY_OPERATOR) return
       for (const line of warnings) io.note(line)
@@ -38,7 +38,7 @@ export const register: Register = (program, io) => {
     isDefault: true,
     description: 'list the tenants of this cell and its hosts, with the space that is used',
     examples: ['kairos host ls', 'kairos host ls --json'],
-    text: hostingText,
+    text: (document) => hostingText(io, document),
   })
   routeVerb(host, io, freeReleased, {
     description: 'free the room of the versions that a tenant has released; its current copies stay',
@@ -54,6 +54,6 @@ export const register: Register = (program, io) => {
         ? 'Only the present tenants will keep their space.'
         : `The copies of ${cell} will be unpinned ${now ? 'at once' : 'after the retention time'}.`,
     examples: ['kairos host rm alpha', 'kairos host rm alpha --now'],
-    text: removedText,
+    text: (document) => forThisNode(io, removedText(document)),
   })
 }

@@ -1,4 +1,5 @@
 import { elsewhere, kairos, suggest } from '../../../../protocols/shared/advice.ts'
+import { forThisNode, type Io } from '../../../base/cli/io.ts'
 import { counted, humanDuration, humanSize, printable, table } from '../../../base/cli/text.ts'
 import type { DocumentOf } from '../../../base/http/route.ts'
 import { offerText } from '../../../mesh/membership/index.ts'
@@ -34,9 +35,10 @@ function releasedText({ count, first, until }: Released, where: string, advice: 
   return `${table([`RELEASED ${where}`, 'STAYS UNTIL'], rows)}${more}${advice}\n`
 }
 
-export function hostingText({ guests: tenants, hosts, formerHosts = [], offerBytes }: HostingDocument): string {
+export function hostingText(io: Io, { guests: tenants, hosts, formerHosts = [], offerBytes }: HostingDocument): string {
+  const here = (line: string): string => forThisNode(io, kairos(line))
   if (tenants.length + hosts.length + formerHosts.length === 0 && !offerBytes)
-    return `this cell has no tenants and no hosts; see ${kairos('host allow')} and ${kairos('pin add --with')}`
+    return `this cell has no tenants and no hosts; see ${here('host allow')} and ${here('pin add --with')}`
   const size = (bytes: number | null): string => (bytes === null ? '-' : humanSize(bytes))
   const tenantRows = tenants.map(({ cell, usedBytes, spaceBytes, roots, retainSeconds, ends, released }) => [
     cell,
@@ -56,7 +58,7 @@ export function hostingText({ guests: tenants, hosts, formerHosts = [], offerByt
     ...(tenants.length === 0 ? [] : [table(['TENANT', 'USED', 'SPACE', 'HOLDS', 'RETAINED'], tenantRows)]),
     ...(hosts.length === 0 ? [] : [table(['HOST', 'USED', 'SPACE', 'HELD'], hostRows) + problems.join('')]),
     ...tenants.flatMap(({ cell, released }) =>
-      released ? releasedText(released, `BY ${cell}`, `${kairos(`host free ${cell}`)} frees their room now.`) : [],
+      released ? releasedText(released, `BY ${cell}`, `${here(`host free ${cell}`)} frees their room now.`) : [],
     ),
     ...[...hosts, ...formerHosts].flatMap(({ cell, released }) =>
       released
@@ -68,6 +70,6 @@ export function hostingText({ guests: tenants, hosts, formerHosts = [], offerByt
           )
         : [],
     ),
-    ...(offerBytes ? [offerText(offerBytes)] : []),
+    ...(offerBytes ? [forThisNode(io, offerText(offerBytes))] : []),
   ].join('\n')
 }

@@ -14,6 +14,7 @@ const RULE = { hear: ['reg.read', 'reg.write'], publish: ['reg.write'] }
 
 export interface Registers {
   listShared(): Shared[]
+  labelOf(id: string): string | undefined
   /** Has another full node of the cell copy this node's entries. @returns the number of spaces in which it lacks some */
   handIn(signal: AbortSignal): Promise<number>
 }
@@ -34,6 +35,14 @@ export const registers: Feature<Registers> = defineFeature<Registers>({
   gossip: (meshId, cell) => [registersTopic(meshId), cellRegistersTopic(meshId, cell)],
   shared: async (node) =>
     (await node.store('registers').has(USED_KEY)) ? (await node.load(registers)).listShared() : [],
+  async labelOffers(node, offers) {
+    if (!(await node.store('registers').has(USED_KEY))) return offers
+    const { labelOf } = await node.load(registers)
+    return offers.map((offer) => {
+      const label = offer.kind === 'space' && labelOf(offer.name)
+      return label ? { ...offer, label } : offer
+    })
+  },
   departure: {
     mayHold: { what: 'writes to registers that no other node has', need: ['reg.write'] },
     async handIn(node, { signal, ifStays }) {

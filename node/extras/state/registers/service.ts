@@ -49,7 +49,11 @@ export function create(node: NodeContext): RunningFeature<Registers> {
     ({ replica }) => replica.waitingCount,
   )
   return {
-    provides: { listShared: () => listShared(node, spaces.all()), handIn: (signal) => replication.handIn(signal) },
+    provides: {
+      listShared: () => listShared(node, spaces.all()),
+      labelOf: (id) => spaces.all().find((space) => space.id === id)?.label,
+      handIn: (signal) => replication.handIn(signal),
+    },
     async start() {
       await spaces.load()
       replication.start()

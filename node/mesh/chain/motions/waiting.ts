@@ -45,7 +45,7 @@ function describeMotion(node: NodeContext, row: MotionRow): Finding[] {
     const first =
       document !== null
         ? `read it with ${kairos(`cat ${document}`)}, then `
-        : change.type === 'operator-remove'
+        : change.type === 'operator-remove' && change.cell !== self.cell
           ? `move what ${change.cell} hosts for you, then `
           : ''
     const what = change.type === 'resolution' && document !== null ? `the resolution ${change.name}` : `"${text}"`
