@@ -42,7 +42,7 @@ import type { CellNames } from './cell-names.ts'
 import { isForeignName } from './follow-service.ts'
 import { mayRead } from './history.ts'
 import { keepersOf } from './keepers.ts'
-import { setValue } from './migration/values.ts'
+import { setValue, surplusCopies } from './migration/values.ts'
 import { isModel, requireModelRights } from './model-names.ts'
 import { isSetName, nameIn, newestOf, versionIn } from './model.ts'
 import { descriptionFor, termsFor } from './pin-versions.ts'
@@ -185,6 +185,8 @@ async function addValue(names: CellNames, move: Move, params: Params, asker: Ask
   const [{ node, cell }, { name, cid, by, was, audience, keepers, vet }] = [names, move]
   const claim = follows.get(cell.tree, name) === undefined ? byName(name) : byAdding(name)
   if (!isModel(cell.tree, name)) await untilHeld(names, { name, cid, claim, params, mustClaim: true }, asker)
+  for (const [earlier, end] of surplusCopies(cell.tree, name))
+    await (await node.load(pinHosting)).place(earlier, { add: [], end }, asker)
   await setValue({ cell, self: node.membership.self.peerId }, { name, cid, by, was }, audience).catch(
     (error: unknown) => {
       vet()

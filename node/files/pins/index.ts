@@ -161,6 +161,7 @@ export {
   type VersionOutcome,
   keepersParam,
   pinExportRow,
+  pinName,
   pinStatus,
   pinSummary,
   type AddPinRow,

@@ -18,6 +18,7 @@ import { encodeExport } from '../../../consensus/light/file.ts'
 import { provableAt } from '../../../node/mesh/cell/state/proofs.ts'
 import type { AttestingState } from '../../../node/mesh/cell/types.ts'
 import { shareSet } from '../../../node/mesh/shares/commands.ts'
+import { copySet } from '../../../node/extras/files/hosting/commands.ts'
 import { COMMANDS } from '../../../node/files/names/all-commands.ts'
 import { addressOf } from '../../../node/files/names/ipns/address.ts'
 import { recordKey, signRecord } from '../../../node/files/names/ipns/record.ts'
@@ -34,6 +35,7 @@ const TABLE = createCommandTable<AnyDefinition>([
   ...COMMANDS,
   ...PIN_COMMANDS,
   shareSet,
+  copySet,
 ])
 
 /** The state of a cell that agrees on names, without a cell around it. */

@@ -17,7 +17,7 @@ import { KIND } from '../sharing.ts'
 import { versionAdd } from '../version-commands.ts'
 import type { Versions } from '../versions.ts'
 import { inOrder, notesOf, notesOn, pinsMatching, planNotes, removeNotes, type Note } from './notes.ts'
-import { adoptionOf, hasOwnRule, isKept, unnumberedValues } from './values.ts'
+import { adoptionOf, hasOwnRule, isKept, keepAllUnlisted, unnumberedValues } from './values.ts'
 
 const EVERY_MS = 2_000
 const AT_ONCE = 32
@@ -195,12 +195,13 @@ export class Migration {
     const cell = this.#cell
     const isActing = async (): Promise<boolean> => cell.isLeader && (await this.isPossible())
     const names = (this.#names ??= new Set(agreedNames.keys(cell.tree)))
-    let looked = 0
+    let [looked, adopted] = [0, 0]
     for (const name of names) {
       if (++looked % 256 === 0) await nextTurn(undefined, { signal: asker.signal })
       const isDue =
         !hasOwnRule(cell.tree, name) && (adoptionOf(cell.tree, name) ?? (await this.#storedValue(name))) !== undefined
       if (isDue && !(await isActing())) break
+      if (isDue && adopted++ === 0) await keepAllUnlisted({ cell, self: this.#node.membership.self.peerId })
       if (isDue) await this.adopt(name)
       names.delete(name)
     }

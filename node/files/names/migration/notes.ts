@@ -29,6 +29,7 @@ import {
   isOfLightNode,
   notesIn,
   OWNER,
+  pinName,
   splitFileName,
   termsOf,
   timeOf,
@@ -147,5 +148,8 @@ export function removeNotes(edit: ClaimEdit, cid: string, done: readonly Note[])
   const isTakenOver = (claim: Claim): boolean =>
     namesOn(tree, cid).some(({ claimant = OWNER }) => claimant === claim.by) &&
     isDeepStrictEqual(strongestTerms([terms!, claim]), strongestTerms([terms!]))
-  edit.put(cid, { ...pin, metadata, claims: pin.claims.filter((claim) => isNeeded || !isTakenOver(claim)) })
+  // What a limited member has added under somebody else's name is no version, and must still be found.
+  const label = namesOn(tree, cid).next().done ? done.find(({ claimant }) => claimant)?.name : undefined
+  const name = pin.name || (pinName.safeParse(label).data ?? '')
+  edit.put(cid, { ...pin, name, metadata, claims: pin.claims.filter((claim) => isNeeded || !isTakenOver(claim)) })
 }

@@ -1,7 +1,7 @@
 // `name-set` of earlier releases keeps up to ten values of a name, without numbers. A cell goes on writing them until all
 // its members know versions, and for good for the names of models and for imported names.
 import { CID } from 'multiformats/cid'
-import { pinOf, requestOf, strongestTerms, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { entries, pinOf, requestOf, strongestTerms, type Tree } from '../../../../consensus/cell-state/index.ts'
 import { includesCell, PRIVATE, type Audience } from '../../../base/host/audience.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { setShare, shareOf } from '../../../mesh/shares/index.ts'
@@ -11,6 +11,7 @@ import {
   agreedNames,
   byName,
   claimsOn,
+  copies,
   editClaims,
   follows,
   uncheckedMarks,
@@ -20,6 +21,7 @@ import {
 } from '../../pins/index.ts'
 import { nameRemove, nameSet } from '../commands.ts'
 import { imports } from '../ipns/commands.ts'
+import { keepersOf } from '../keepers.ts'
 import { isModel } from '../model-names.ts'
 import { isSetName, nameIn, newestOf } from '../model.ts'
 import { KIND } from '../sharing.ts'
@@ -82,11 +84,35 @@ export async function setValue(
     await setShare(cell, { kind: KIND, name, audience: before.length === 0 ? PRIVATE : kept })
   await cell.submit(requestOf(nameSet, change))
   if (audience !== undefined) await setShare(cell, { kind: KIND, name, audience })
-  const listed = new Set(agreedNames.get(cell.tree, name)?.map(([cid]) => cid))
-  const forgotten = before.filter(([cid]) => !listed.has(cid))
+  for (const [cid] of before) await keepUnlisted(proposer, name, cid)
+}
+
+/** The owner takes over the claim of a name on a value that the name no longer lists. */
+async function keepUnlisted(proposer: Proposer, name: string, cid: string): Promise<void> {
+  if (agreedNames.get(proposer.cell.tree, name)?.some(([listed]) => listed === cid)) return
   await editClaims(proposer, (edit) => {
-    for (const [cid] of edit.follow(name) === undefined ? forgotten : []) edit.keepForOwner(name, cid)
-    release(edit, name, forgotten)
+    if (edit.follow(name) === undefined) edit.keepForOwner(name, cid)
+    release(edit, name, [cid])
+  })
+}
+
+/** Release 0.9.0 knows of no claims on earlier values, so it leaves them behind when it moves or removes a name. */
+export async function keepAllUnlisted(proposer: Proposer): Promise<void> {
+  for (const [key] of entries(proposer.cell.tree, { prefix: 'pin-claim/' })) {
+    const [, cid, name] = /^pin-claim\/([^/]+)\/name:(.+)/.exec(key) ?? []
+    if (name && follows.get(proposer.cell.tree, name) === undefined) await keepUnlisted(proposer, name, cid!)
+  }
+}
+
+/** Returns the earlier values that only their name claims, each with those of its keepers that hold the newest value. */
+export function surplusCopies(tree: Tree, name: string): [cid: string, keepers: string[]][] {
+  const [newest, ...earlier] = new Set(agreedNames.get(tree, name)?.map(([cid]) => cid))
+  return earlier.flatMap((cid) => {
+    const pin = pinOf(tree, cid)
+    const end = keepersOf(tree, name, cid).filter(
+      (one) => copies.get(tree, `${newest}/${one}`)?.report.state === 'held',
+    )
+    return end.length > 0 && pin && claimsOn(tree, pin).every(({ by }) => by === byName(name)) ? [[cid, end]] : []
   })
 }
 
@@ -95,12 +121,18 @@ export async function removeValues(proposer: Proposer, name: string, was: string
   const values = agreedNames.get(cell.tree, name) ?? []
   await setShare(cell, { kind: KIND, name, audience: PRIVATE })
   await cell.submit(requestOf(nameRemove, { name, was }))
-  await editClaims(proposer, (edit) => release(edit, name, values))
+  await editClaims(proposer, (edit) =>
+    release(
+      edit,
+      name,
+      values.map(([cid]) => cid),
+    ),
+  )
 }
 
-function release(edit: ClaimEdit, name: string, values: readonly NameValue[]): void {
+function release(edit: ClaimEdit, name: string, cids: readonly string[]): void {
   const { held, next } = edit.follow(name) ?? {}
-  for (const [cid] of values) {
+  for (const cid of cids) {
     const pin = cid === held || cid === next ? undefined : edit.get(cid)
     const left = pin && without(pin, ({ by }) => by === byName(name))
     if (left !== pin) edit.put(cid, left)
