@@ -88,6 +88,7 @@ class Home {
     },
     content: {
       put: this.put,
+      endPush: () => undefined,
       fetch: () => async (cid) => this.blocks.get(nameOf(cid)) ?? expect.fail(`${cid} is lost`),
       space: async () => ({ freeBytes: 1e9, totalBytes: 1e9 }),
       stored: async (cid) => this.blocks.get(nameOf(cid)),
