@@ -77,7 +77,7 @@ export async function runCommand(args: string[], streams: Streams, interrupt: Ab
     await registerVerbs(program, io, called, mayShowHelp && args.includes('--all'))
     program.hook('preAction', () => limitTime(io, timeout))
     if (isHelp) await showHelp(program, words)
-    else await program.parseAsync(withValuesJoined(verbIn(program, words), args), { from: 'user' })
+    else await program.parseAsync(withQuietSettled(verbIn(program, words), args), { from: 'user' })
     return io.exitCode
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return EXIT.ok
@@ -103,14 +103,22 @@ function showVerbs(io: Io, group: Command): number {
   return EXIT.usage
 }
 
-/** commander reads global flags first, and would take the start of the value in `--sort -quota` for `-q`. */
-function withValuesJoined(verb: Command, args: readonly string[]): string[] {
-  const joined: string[] = []
+/** commander reads global flags first, so it would find `-q` in the value of `--sort -quota`, and miss it in `-rq`. */
+function withQuietSettled(verb: Command, args: readonly string[]): string[] {
+  const switches = verb.options.flatMap(({ short, required, optional }) =>
+    required || optional ? [] : (short?.[1] ?? []),
+  )
+  const bundle = new RegExp(`^-([${switches.join('')}]+)q`)
+  const settled: string[] = []
   for (const arg of args) {
-    const isValue = /^-q./.test(arg) && verb.options.some(({ long, required }) => required && long === joined.at(-1))
-    joined.push(isValue && !joined.includes('--') ? `${joined.pop()}=${arg}` : arg)
+    if (settled.includes('--')) settled.push(arg)
+    else if (
+      !verb.options.some(({ long, short, required }) => required && [long, short].includes(settled.at(-1) ?? ''))
+    )
+      settled.push(arg.replace(bundle, '-q$1'))
+    else settled.push(/^-q./.test(arg) && settled.at(-1)!.startsWith('--') ? `${settled.pop()}=${arg}` : arg)
   }
-  return joined
+  return settled
 }
 
 /** Loads the verb that was called. Only completion and the whole help need all of them, and other cases need none. */

@@ -229,6 +229,13 @@ describe('command line', () => {
     expect(stdout.trim().split('\n')).to.have.length(2)
   })
 
+  it('takes -q in any place of a bundle of switches', async () => {
+    const add = (...flags) => kairosHere(['add', ...flags, '-'], { input: 'text' })
+    const apart = await add('-n', '-q')
+    expect(apart.stdout).to.match(/^bafk\w+\n$/)
+    for (const bundle of ['-nq', '-qn', '-nqr']) expect(await add(bundle), bundle).to.deep.equal(apart)
+  })
+
   it('takes KAIROS_ variables, and a flag before a variable', async () => {
     const { path } = await node()
     const env = { KAIROS_PATH: path, KAIROS_JSON: '1' }

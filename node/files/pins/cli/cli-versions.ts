@@ -50,7 +50,7 @@ export function tellSurprises(
   if (cameFrom !== undefined)
     warn(
       io,
-      `The earlier version of ${name} came from ${cameFrom}, and is still kept. Use --name to keep the two apart.`,
+      `The earlier version of ${name} came from ${cameFrom}, and is still kept. Give this one another --name to keep the two apart.`,
     )
   if (lostAccess.length > 0)
     warn(
