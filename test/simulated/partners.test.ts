@@ -100,6 +100,8 @@ describe('partners', function () {
     await publish('alpha', 'counts', 'read', ' --with beta --wait')
     await says('beta', 'cat @alpha/counts/data', /^read/)
     await publish('alpha', 'counts', 'kept', ' --with beta --wait')
+    const other = await publish('beta', 'other', 'only labelled', ' --no-pin')
+    await did('beta', `pin add ${other} --name @alpha/counts`)
     await mesh.end('alpha')
     await says('beta', 'cat @alpha/counts/data', /E_NAME_UNPROVEN/)
     expect(await did('beta', 'cat @alpha/counts/data --stale')).to.equal('kept')
@@ -114,6 +116,8 @@ describe('partners', function () {
     await did('alpha', 'name rm counts --yes')
     await saysNot('alpha', 'pin ls -q', new RegExp(cid))
     await says('beta', 'host free alpha --yes', /^nothing/)
+    expect(await did('alpha', `pin add ${cid} --without beta`)).to.include(cid)
+    expect(await did('alpha', 'pin ls -q')).not.to.include(cid)
   })
 
   it('are taken out of an audience one by one', async () => {

@@ -186,7 +186,7 @@ function unsure({ text, mayBeOld }: Question, found: Resolved | undefined, cause
   throw new CodedError(isAlone ? 'E_PEER_UNREACHABLE' : 'E_NO_QUORUM', `${message}, because ${messageOf(cause)}`, {
     hint: isAlone
       ? `give the CID, or ask again when a full node is connected; ${kairos('status')} shows who is away`
-      : 'start the voters that are away; `cat`, `get`, `ls` and `stat` read the last known version with --stale',
+      : 'start the voters that are away; `cat`, `get`, `ls` and `diff` read the last known version with --stale',
   })
 }
 

@@ -1,3 +1,4 @@
+import { pinOf } from '../../../consensus/cell-state/index.ts'
 import { kairos } from '../../../protocols/shared/advice.ts'
 import { contentPath, isNamed } from '../../../protocols/shared/content-path.ts'
 import { CodedError, codeOf, suggestName } from '../../../protocols/shared/errors.ts'
@@ -300,18 +301,20 @@ export class Resolver {
 
   /**
    * A cell that keeps the copies of `CELL/NAME` can read the last one while that cell is away. A host is told the time of
-   * each version. Any other pin of the name was its newest version when it was made.
+   * each version, and a follower had the newest one when it pinned it. A mere label proves nothing, so it comes last.
    */
   async #lastKept(called: string, asker: Asker): Promise<{ cid: string; at: number } | undefined> {
     const name = `@${called}`
-    const follow = this.#node.cellState && follows.get(this.#node.cellState.tree, called)
+    const tree = this.#node.cellState?.tree
+    const follow = tree && follows.get(tree, called)
     const found = await this.#node.operations.pins
       .list({ name }, { limit: 1000, order: 'name' }, asker)
       .catch(() => ({ pins: [] }))
     const kept = found.pins
       .filter((pin) => pin.name === name && pin.cid !== follow?.next)
-      .map((pin) => ({ cid: pin.cid, at: new Map(notesIn(pin)).get(name) ?? Date.parse(pin.created) }))
-    return kept.sort((a, b) => b.at - a.at)[0] ?? (follow && { cid: follow.held, at: 0 })
+      .map((pin) => ({ cid: pin.cid, at: new Map(notesIn(pin)).get(name) ?? 0 }))
+    if (follow) kept.unshift({ cid: follow.held, at: pinOf(tree, follow.held)?.created ?? 0 })
+    return kept.sort((a, b) => b.at - a.at)[0]
   }
 }
 

@@ -152,11 +152,16 @@ async function add(node: NodeContext, call: AddCall) {
   if (without.length > 0) await requireMayUnhost(node, call)
   const { wait, ...unwaited } = params
   // Releasing a copy adds no claim, which would keep the content for good.
-  const isRelease = hosts.length === 0 && share === undefined && Object.keys(unwaited).length === 1
+  const isRelease =
+    hosts.length === 0 &&
+    share === undefined &&
+    Object.keys(unwaited).every((key) => key === 'path' || key === 'keepExpiry')
   const known = isRelease ? await knownPin(node, call) : undefined
   const pin = known
     ? markedPin(node, known)
     : ((await addHere(node, { caller, asker, params: unwaited })) as PinDocument)
+  // A restored cell has forgotten the pin, which exists here only to give the answer its form.
+  if (isRelease && !known) await pinsOf(node).remove(pin.cid, asker)
   const gives = hosts.length > 0 || share?.some((cell) => cell !== 'none') === true
   if (gives && !confirm && !isCid(params.path))
     await (await import('./add/add-marked.ts')).requireOwnPath(node, params.path, pin.cid, asker)
@@ -164,7 +169,7 @@ async function add(node: NodeContext, call: AddCall) {
   if (hosts.length + without.length > 0)
     await (await node.load(pinHosting)).place(pin.cid, { add: hosts, end: without }, asker)
   if (audience?.length === 0) delete pin.share
-  if (wait === undefined) return audience?.length ? { ...pin, share: [...audience] } : pin
+  if (wait === undefined || (isRelease && !known)) return audience?.length ? { ...pin, share: [...audience] } : pin
   const [{ waitForMarked }, { untilHosted }] = [
     await import('./add/add-marked.ts'),
     await import('./add/add-hosted.ts'),

@@ -67,7 +67,7 @@ export function* notesOn(
       `${kairos('host rm CELL')}.`
     )
   else if (has(tree, 'host-copies'))
-    yield suggest`Your hosts still keep what you gave them after the backup, but your names have gone back to their earlier versions. Ask a host for the CIDs in its ${elsewhere('pin ls', [], { on: 'cells' })}, fetch them with ${kairos('get CID')}, and add them again.`
+    yield suggest`Your hosts still keep what you gave them after the backup, but your names have gone back to their earlier versions. Ask a host’s operator to run ${elsewhere('pin ls', [], { on: 'cells' })} and send you the CIDs. Then fetch them with ${kairos('get CID')}, and add them again.`
   if (has(tree, 'folders')) yield noteOnFolders(identity, header.content)
 }
 

@@ -2,6 +2,7 @@
 // its members know versions, and for good for the names of models and for imported names.
 import { CID } from 'multiformats/cid'
 import { entries, pinOf, requestOf, strongestTerms, type Tree } from '../../../../consensus/cell-state/index.ts'
+import { codeOf } from '../../../../protocols/shared/errors.ts'
 import { includesCell, PRIVATE, type Audience } from '../../../base/host/audience.ts'
 import type { CellState } from '../../../mesh/cell/index.ts'
 import { setShare, shareOf } from '../../../mesh/shares/index.ts'
@@ -100,7 +101,11 @@ async function keepUnlisted(proposer: Proposer, name: string, cid: string): Prom
 export async function keepAllUnlisted(proposer: Proposer): Promise<void> {
   for (const [key] of entries(proposer.cell.tree, { prefix: 'pin-claim/' })) {
     const [, cid, name] = /^pin-claim\/([^/]+)\/name:(.+)/.exec(key) ?? []
-    if (name && follows.get(proposer.cell.tree, name) === undefined) await keepUnlisted(proposer, name, cid!)
+    if (!name || follows.get(proposer.cell.tree, name) !== undefined) continue
+    await keepUnlisted(proposer, name, cid!).catch((error: unknown) => {
+      // The owner's own claim may refuse to be widened. The name's claim then stays, and must not hold up the migration.
+      if (codeOf(error) !== 'E_INVALID_INPUT') throw error
+    })
   }
 }
 

@@ -182,7 +182,9 @@ async function add(io: Io, text: string, flags: AddFlags, show: Show): Promise<v
           `it does not expire while it is a version of ${someOf(Object.keys(pin.added))}; ${kairos('name rm')} drops a version`,
         ),
       )
-    return told(io, pin, show)
+    if (flags.without === undefined || flags.with !== undefined) return told(io, pin, show)
+    io.note(printable(`the copy at ${flags.without.join(', ')} will be released`))
+    return shown(io, pin, show)
   }
   return showWaiting(io, client.rows(addPin, { ...request, wait }))
 }
