@@ -14,4 +14,13 @@ Object.assign(Buffer.prototype, {
   },
 })
 
+/** Node's methods take any Uint8Array, and those of the package take only a Buffer. */
+for (const name of ['equals', 'compare', 'copy', 'indexOf', 'lastIndexOf'] as const) {
+  const method = Buffer.prototype[name] as (...given: unknown[]) => unknown
+  Buffer.prototype[name] = function (this: Buffer, first: unknown, ...rest: unknown[]): unknown {
+    const isBytes = first instanceof Uint8Array
+    return method.call(this, isBytes ? from(first.buffer, first.byteOffset, first.byteLength) : first, ...rest)
+  }
+}
+
 export { Buffer }

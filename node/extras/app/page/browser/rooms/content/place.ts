@@ -114,14 +114,16 @@ class ContentPlace extends Room {
     const entry = entries.find(({ name }) => name === nameAt(this.place, pin)) ?? entries[0]
     const canUnpin = this.canChange && may(this.#self.value, 'pin.write', 'pin.own') && !pin?.isForeign
     const copy = () => navigator.clipboard.writeText(url!)
+    // The browser's own node resolves no names.
+    const byCid = opened?.self.cid ?? cidPathOf({ ...this.place, root: pin?.cid ?? this.place.root })
     return html`${url && !isLocal(url) && 'clipboard' in navigator ? this.#doing.button(t('Copy the public link'), copy, { done: () => t('Copied') }) : nothing}
     ${entry ? html`<button @click=${this.#send('copies', entry)}>${t('Copies and settings')}</button>` : nothing}
     ${entry && canUnpin && isOwned(pin!) ? html`<button class="danger" @click=${this.#send('remove', entry)}>${t('Unpin…')}</button>` : nothing}
     ${
       opened === undefined || !isDirectory(opened.self)
         ? html`<light-fetch
-            .path=${cidPathOf(this.place)}
-            .name=${path.at(-1) ?? nameAt(this.place, pin)}
+            .path=${byCid}
+            .name=${opened?.self.name ?? path.at(-1) ?? nameAt(this.place, pin)}
           ></light-fetch>`
         : nothing
     }`
