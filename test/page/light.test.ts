@@ -64,7 +64,7 @@ describe('the page as a light node', function () {
     await looking.inspect('light')
   })
 
-  it('fetches what is pinned', async () => {
+  it('fetches what is pinned (short)', async () => {
     await writeFile(mesh.stage.path('file'), FILE)
     await mesh.stage.did('beta', ['add', '--pin', '--name', 'file.txt', '-q', mesh.stage.path('file')])
     const { page } = looking
@@ -83,12 +83,17 @@ describe('the page as a light node', function () {
       const [name] = (await caches.keys()).filter((one) => one.startsWith('page-'))
       await (await caches.open('page-older')).put('page/light.js', await caches.match('page/light.js'))
       await caches.delete(name)
-      await (await navigator.serviceWorker.ready).unregister()
     })()`)
     const address = page.url()
-    await page.goto('about:blank')
-    await page.goto(address)
-    await eventually('the older version is gone', () => page.evaluate(`caches.has('page-older').then((has) => !has)`))
+    // A browser may revive a registration whose last client has not ended yet, and then installs nothing.
+    await eventually('the older version is gone', async () => {
+      await page.evaluate('navigator.serviceWorker.ready.then((one) => one.unregister())')
+      await page.goto('about:blank')
+      await page.goto(address)
+      await page.evaluate('navigator.serviceWorker.ready.then(() => true)')
+      await page.waitForFunction(`navigator.serviceWorker.controller?.state === 'activated'`)
+      return page.evaluate(`caches.has('page-older').then((has) => !has)`)
+    })
     assert.isTrue(await page.evaluate(`caches.match('page/light.js').then(Boolean)`))
     await sees(/connected to 2 nodes/)
   })
