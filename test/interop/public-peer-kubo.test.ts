@@ -88,7 +88,7 @@ for (const serve of ['public', 'all'])
     })
 
     it('neither announces nor serves the blocks of a folder', async () => {
-      const pinned = async () => (await node.did('pin', 'ls', '-q')).split('\n')
+      const pinned = async () => (await node.did('pin', 'ls', '--features', '-q')).split('\n')
       const before = await pinned()
       await node.did('folder', 'add', await writeTree(stage.path('diary'), { 'may.txt': randomBytes(300_000) }))
       const root = await eventually('the folder is pinned', async () =>
