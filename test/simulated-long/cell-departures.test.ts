@@ -10,7 +10,8 @@ describe('the removal of a voter while another has just frozen', () => {
     this.timeout(300_000)
     cell = await RealCell.of(3, { apart: true })
     const leader = await cell.leader()
-    const [healthy, frozen] = cell.names.filter((name) => name !== leader) as [string, string]
+    // The founder is the validator, and its removal would wait for the chain first.
+    const [frozen, healthy] = cell.names.filter((name) => name !== leader).sort() as [string, string]
     process.kill(cell.pid(frozen), 'SIGSTOP')
     try {
       const { stderr } = await cell.stage.kairos(leader, ['member', 'rm', healthy])
