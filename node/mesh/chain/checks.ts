@@ -122,7 +122,8 @@ function own(self: string, { out, revoked }: ValidatorsDocument): Finding {
     'this key can no longer connect: set up a new node in another directory, and join with a new ticket',
     JOIN_ANEW,
   )
-  if (out.includes(self)) return bad('chain key', 'this node voted twice and was permanently removed', remedy)
+  if (out.includes(self))
+    return diagnosed(bad('chain key', 'this node voted twice and was permanently removed', remedy))
   const revocation = revoked.find(({ peerId }) => peerId === self)
   if (revocation === undefined) return good('chain key', 'counts')
   return bad('chain key', `was revoked by cell ${revocation.cell} in epoch ${revocation.height}`, remedy)

@@ -214,8 +214,11 @@ export function awaitConfirmation({ steps, problems }: Plan, { refusals }: Runni
   return restored && withConfirmation(planOf({ problems }), restored)
 }
 
+const isListedAsRevoked = ({ chain, self }: RunningFacts): boolean =>
+  chain.revoked.some((one) => one.peerId === self.peerId && one.cell === self.cell)
+
 export function withRefusals(plan: Plan, facts: RunningFacts, request: Request): Plan {
-  const { self, cell, chain, refusals } = facts
+  const { self, cell, refusals } = facts
   if (plan.steps.length > 0) return plan
   const remote = refusals.filter(({ side }) => side === 'remote')
   const restored = remote.find(({ code }) => code === 'E_MEMBER_UNCONFIRMED')
@@ -231,7 +234,7 @@ export function withRefusals(plan: Plan, facts: RunningFacts, request: Request):
           suggest`${sentence(describeRefusal(one))} If that node is genuine, ${fetchLine('there', onNodes(one.peerId), 'genuine')}.`,
       ),
   ]
-  const isListed = chain.revoked.some((one) => one.peerId === self.peerId && one.cell === self.cell)
+  const isListed = isListedAsRevoked(facts)
   if (remote.length === 0 && !isListed) {
     // Distrust can be mutual, so a sender that has not connected gets a line in return.
     const isUnanswered = listSenders(facts, request).some(({ key }) => !facts.connected.includes(key))
@@ -319,7 +322,8 @@ export function newKeyPlan(cell: StoredCell | null, running?: RunningFacts): Pla
     )
   const { leader, generation } = running?.cell ?? {}
   const estranged = running?.cell?.estranged?.find(({ hasRevokedThis }) => hasRevokedThis)
-  const isInUse = leader && estranged === undefined && (leader.peerId !== running!.self.peerId || generation === 0)
+  const isFirst = generation === 0 && !isListedAsRevoked(running!)
+  const isInUse = leader && estranged === undefined && (leader.peerId !== running!.self.peerId || isFirst)
   if (isInUse && !running!.refusals.some(({ side, code }) => side === 'remote' && code === 'E_CERT_REVOKED'))
     return stuck(
       'The cell works, and no member refuses this node as revoked.',

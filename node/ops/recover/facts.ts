@@ -213,7 +213,11 @@ async function chainFacts(node: NodeContext): Promise<ChainFacts> {
     isContradicted: (await chain.trust.confidence()) === 'contradicted',
     lacksUnlisted: state.validators.some(({ key }) => !listed.has(peerIdOf(key)) && isAway(node, peerIdOf(key))),
     isAbandoned: isAbandoned(node),
-    revoked: state.revoked.map((one) => ({ peerId: peerIdOf(one.subject), cell: one.cell })),
+    revoked: [
+      ...state.revoked.map((one) => ({ peerId: peerIdOf(one.subject), cell: one.cell })),
+      // A key that has voted twice is as useless as a revoked one.
+      ...(state.out.some((key) => peerIdOf(key) === self) ? [{ peerId: self, cell }] : []),
+    ],
     isInFuture: state.time > clock.system() + TOLERATED_AHEAD_MS,
   }
 }

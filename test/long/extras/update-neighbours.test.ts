@@ -65,7 +65,11 @@ function withNeighbours(opened: () => { cell: UpdateCell; bin: string }): void {
 
   before(async () => {
     ;({ cell, bin } = opened())
-    await Promise.all([join('site', '--role light'), join('device', '--role light'), join('friend', '--cell friend')])
+    await Promise.all([
+      join('site', '--role light --allow default signal.keep'),
+      join('device', '--role light'),
+      join('friend', '--cell friend'),
+    ])
     const { peerId } = await cell.stage.json<{ peerId: string }>('friend', ['id'], { bin })
     await did('c', `validators move operator --name friend --cell friend --weight 1 --member ${peerId}`)
     const { cell: home } = await cell.get<{ cell: string }>('c', 'id')
