@@ -218,7 +218,9 @@ export function isUsed(genesisAgeMs: number): boolean {
 /** Whether this node may have voted on the epoch, and on the next one, although its log does not say so. */
 function showsLostVotes(state: Participation, facts: Facts, { certificate: { height, signatures } }: Decided): boolean {
   if (state.inquiry?.hasLostVotes === true) return true
-  return height > (facts.logHeight ?? Infinity) && signatures.some((one) => equalBytes(one.validator, facts.self.key))
+  // A blank log begins two heights after the epochs beside it, and knows of no vote on either.
+  const knownUpTo = (facts.logHeight ?? Infinity) - (facts.isLogBlank ? 2 : 0)
+  return height > knownUpTo && signatures.some((one) => equalBytes(one.validator, facts.self.key))
 }
 
 /** Epochs are committed one by one while any of them may show a vote that the log lacks. */

@@ -32,6 +32,8 @@ export interface Facts {
   readonly chain: MeshState
   /** The latest height at which this node may have voted. Only a full node has a log of votes. */
   readonly logHeight: number | undefined
+  /** Whether the log has no record, because it was made anew or moved ahead. */
+  readonly isLogBlank?: boolean | undefined
   readonly memory: RecoveryMemory
   /** Whether the only operator has lost its validators. The recovery is `undecided` if a person must ask for it. */
   readonly ownRecovery: 'due' | 'undecided' | undefined

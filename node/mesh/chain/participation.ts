@@ -79,6 +79,9 @@ function viewFacts(init: ParticipationInit): Facts {
     get logHeight() {
       return localChain.wal?.height
     },
+    get isLogBlank() {
+      return localChain.wal?.isBlank
+    },
     get memory() {
       return init.recovery().recoverer.memory
     },

@@ -153,6 +153,16 @@ describe('the state machine of a node’s part in the chain', () => {
     }
   })
 
+  it('does not vote after one of its own epochs that a new log has never seen', async () => {
+    for (const count of [1, 2]) {
+      const node = await startNode({ logHeight: 3, isLogBlank: true })
+      await node.survey({ height: 1 + count })
+      await node.replay(count, true)
+      await node.send('fetched')
+      expect([node.duty(), node.facts.logHeight]).to.deep.equal(['abstaining', count + 3])
+    }
+  })
+
   it('asks again, and suspects no twin, when its lost votes show only after a first answer', async () => {
     const node = await startNode()
     await node.survey({ height: 1 })
