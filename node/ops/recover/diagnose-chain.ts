@@ -86,6 +86,9 @@ export function diagnoseChain(facts: RunningFacts, request: Request): Plan {
   const problem = chain.problem === null ? 'The chain has halted.' : sentence(chain.problem.message)
   if (!isOperator && request.accept.length + request.without.length > 0)
     throw refusal('only a full node of an operator can decide that', 'run the command on such a node')
+  // Nobody serves epochs to a former operator, and `withUnfinished` says how it can return.
+  if (chain.problem?.code === 'E_SYNC_NOBODY' && facts.unfinished?.some(({ kind }) => kind === 'unseated'))
+    return planOf({})
   if (chain.healsItself) return stuck(problem, 'The cell recovers the chain by itself while this node runs.', 'wait')
   if (chain.hasNoVote && isHalted(facts))
     return stuck(problem, 'This operator has no vote. The others start their nodes, or recover the chain.')

@@ -36,11 +36,13 @@ export async function pinsOfReadings(
 }
 
 /** Reads the pinned segments as plain files, so that a reading that is stored twice shows twice. */
-export async function storedReadings(stage: Stage, node: string, prefix: string): Promise<Pair[]> {
+export async function storedReadings(stage: Stage, node: string, prefix: string, bin?: string): Promise<Pair[]> {
   const pairs: Pair[] = []
   for (const { cid } of await pinsOfReadings(stage, node, `${prefix}.parquet`)) {
     const file = stage.path(`${node}-${cid}`)
-    const bytes = await readFile(file).catch(() => stage.did(node, ['get', cid, '-o', file]).then(() => readFile(file)))
+    const bytes = await readFile(file).catch(() =>
+      stage.did(node, ['get', cid, '-o', file], { bin }).then(() => readFile(file)),
+    )
     const { timesUs, values } = readSegment(bytes)
     timesUs.forEach((timeUs, at) => pairs.push([timeUs, values[at]!]))
   }

@@ -47,7 +47,7 @@ function withNeighbours(opened: () => { cell: UpdateCell; bin: string }): void {
   async function untilAllIsKept(): Promise<void> {
     const { stage, names } = cell
     const until = (what: string, look: () => Promise<boolean>) => eventually(what, look, RETRY_MS)
-    const stored = () => readings.storedReadings(stage, 'c', 'level/site')
+    const stored = () => readings.storedReadings(stage, 'c', 'level/site', bin)
     await until('the cell has the readings', async () => (await stored()).length >= made.readings.length)
     expect(await stored()).to.deep.equal(made.readings)
     for (const node of ['a', 'device']) {
