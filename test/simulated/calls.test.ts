@@ -61,8 +61,9 @@ describe('commands that another node answers', function () {
   })
 
   it('work on a light node as on a full node', async () => {
+    const answer = async (node, verb) => (await mesh.did(node, ...verb.split(' '))).replaceAll(/--path \S+ /g, '')
     for (const verb of ['memory ls', 'name ls', 'job ls', 'agent ls', 'function ls', 'schema ls', 'host ls'])
-      expect(await mesh.did('laptop', ...verb.split(' ')), verb).to.equal(await mesh.did('desk', ...verb.split(' ')))
+      expect(await answer('laptop', verb), verb).to.equal(await answer('desk', verb))
     expect(await mesh.did('laptop', 'members')).to.match(/desk +1 +voter/)
     expect((await mesh.kairos('laptop', 'function', 'url', 'shop')).stderr).to.include('ask desk')
     expect((await mesh.kairos('sensor', 'name', 'ls')).stderr).to.include('lacks the right name.read')

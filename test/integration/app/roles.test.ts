@@ -18,6 +18,7 @@ const reading = Object.keys(cases).filter((verb) => READS.test(verb) && !LEFT_OU
 const steady = (text: string) =>
   text
     .replace(' (this)', '')
+    .replace(/--path \S+ /g, '')
     .replace(/[\d.]+ ?(m?s|m|[MG]iB)\b|\d+ of 60/g, 'N')
     .replace(/ +/g, ' ')
 
